@@ -71,7 +71,7 @@ impl Accounts {
                 .to_str()
                 .ok()
                 .and_then(bearer)
-                .and_then(|token| self.holder(token));
+                .and_then(|token| self.caller_of_token(token));
             return match caller {
                 // Both headers name a caller. Refuse rather than guess which one was meant.
                 Some(_) if user.is_some() => Err(Problem::bad_request(
@@ -113,11 +113,11 @@ impl Accounts {
     }
 
     /// Returns the caller that the token claims to be. A session token is only checked for its format here.
-    fn holder(&self, token: &str) -> Option<Caller> {
+    fn caller_of_token(&self, token: &str) -> Option<Caller> {
         if self.root_token.as_ref().is_some_and(|root| root.accepts(token)) {
             return Some(Caller::Root);
         }
-        token::has_form(token).then(|| Caller::Session(token::hash(token)))
+        token::is_session_token(token).then(|| Caller::Session(token::hash(token)))
     }
 }
 
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn in_open_mode_the_header_says_who_asks() {
+    fn in_open_mode_the_header_names_the_caller() {
         assert_eq!(caller(false, &[]), "root");
         assert_eq!(caller(false, &[(&X_USER, "%E5%BC%A0%E4%B8%89")]), "张三");
         assert_eq!(caller(false, &[(&X_USER, "root")]), "401");
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn where_accounts_are_enforced_only_a_token_says_who_asks() {
+    fn in_enforced_mode_only_a_token_names_the_caller() {
         assert_eq!(caller(true, &[]), "401");
         assert_eq!(caller(true, &[(&X_USER, "ann")]), "401");
         assert_eq!(caller(true, &[(&X_USER, "root")]), "401");

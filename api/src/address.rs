@@ -2,7 +2,7 @@
 
 use std::net::Ipv6Addr;
 
-use crate::problem::cut;
+use crate::problem::truncate_detail;
 
 /// The largest node id. Ids appear in JSON, whose numbers are exact only below 2^53.
 pub const NODE_ID_MAX: u64 = (1 << 53) - 1;
@@ -15,7 +15,10 @@ pub fn check_peer_addr(text: &str) -> Result<(), String> {
     if is_host_and_port(text) {
         Ok(())
     } else {
-        Err(cut(format_args!("{:?} is not HOST:PORT", without_secrets(text))))
+        Err(truncate_detail(format_args!(
+            "{:?} is not HOST:PORT",
+            without_secrets(text)
+        )))
     }
 }
 
@@ -26,7 +29,7 @@ pub fn check_peer_addr(text: &str) -> Result<(), String> {
 pub fn check_client_url(text: &str) -> Result<(), String> {
     match authority(text) {
         Some(authority) if is_host_and_port(authority) => Ok(()),
-        _ => Err(cut(format_args!(
+        _ => Err(truncate_detail(format_args!(
             "{:?} is not http://HOST:PORT or https://HOST:PORT",
             without_secrets(text)
         ))),

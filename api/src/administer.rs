@@ -3,11 +3,11 @@
 
 use std::time::Instant;
 
-use quorate_state_machine::audit::Deed;
+use quorate_state_machine::audit::AuditAction;
 use quorate_state_machine::{Caller, Code, Rejection, UserRole, WhoAmI};
 
-use crate::asking::latest;
-use crate::audit::Told;
+use crate::asking::deadline_with_slack;
+use crate::audit::AuditEvent;
 use crate::headers;
 use crate::params::Params;
 use crate::problem::Problem;
@@ -29,7 +29,7 @@ impl Call {
         // Repeating the request gives the same membership, so the idempotency key is not needed. A malformed key is
         // still reported as the caller's mistake.
         headers::idempotency_key(headers)?;
-        headers::check_those_of_reads(headers)?;
+        headers::check_read_headers(headers)?;
         Ok(AdminIntent {
             caller: self.app.accounts.caller(headers)?,
             deadline: self.deadline()?,
@@ -65,7 +65,7 @@ impl Call {
         if caller == Caller::Root {
             return Ok(());
         }
-        self.check_known(&caller, intent.deadline).await?;
+        self.authenticate(&caller, intent.deadline).await?;
         Err(Problem::forbidden("only root may do this"))
     }
 
@@ -78,7 +78,7 @@ impl Call {
             min_position: None,
         };
         let asked = self.app.replica.ask(caller.clone(), WhoAmI, options);
-        let answered = tokio::time::timeout_at(latest(deadline), asked)
+        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
             .map_err(|error| Problem::from_replica(error, false, self.path_and_query()))?;
@@ -114,7 +114,7 @@ impl Call {
         &self,
         intent: &AdminIntent,
         node: Option<u64>,
-        told: Told,
+        told: AuditEvent,
         asked: impl Future<Output = Result<T, AdminError>>,
     ) -> Result<T, Problem> {
         let caller = intent.caller.clone()?;
@@ -122,7 +122,7 @@ impl Call {
             self.check_admin(intent, node).await?;
             self.check_redirect(intent).await?;
             // A joining node repeats its request many times.
-            let is_repeated = told.0 == Deed::AddNode;
+            let is_repeated = told.0 == AuditAction::AddNode;
             if !is_repeated {
                 self.note_begun(caller.clone(), told.clone(), intent.deadline).await;
             }
@@ -147,7 +147,7 @@ impl Call {
         asked: impl Future<Output = Result<T, AdminError>>,
     ) -> Result<T, Problem> {
         let is_read = self.parts.method.is_safe();
-        tokio::time::timeout_at(latest(deadline), asked)
+        tokio::time::timeout_at(deadline_with_slack(deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::CommitUnknown("no answer in time".to_owned()).into()))
             .map_err(|error| Problem::from_admin(error, is_read, self.path_and_query()))

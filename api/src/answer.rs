@@ -35,26 +35,26 @@ pub(crate) fn uncounted_bytes(response: &Response) -> usize {
 }
 
 /// Counts the response against its caller's share of the budget. Fails if the budget has no space for it.
-pub(crate) async fn held(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
+pub(crate) async fn count_response(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
     let share = known::share_for(app, headers, uncounted_bytes(&response)).await;
-    held_in(&app.answers, share, response)
+    count_in(&app.responses, share, response)
 }
 
-fn held_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Problem> {
+fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Problem> {
     match uncounted_bytes(&response) {
         0 => Ok(response),
         bytes => {
             budget.grow(&mut share, bytes)?;
-            Ok(holding(share, bytes as u64, response))
+            Ok(attach_share(share, bytes as u64, response))
         }
     }
 }
 
 /// Attaches a share that was reserved in advance, for a response that must not be refused at this point.
-pub(crate) fn holding(share: Share, bytes: u64, mut response: Response) -> Response {
+pub(crate) fn attach_share(share: Share, bytes: u64, mut response: Response) -> Response {
     response.extensions_mut().insert(Counted);
     response.map(|body| {
-        Body::new(Held {
+        Body::new(CountedBody {
             body,
             piece: Bytes::new(),
             left: bytes,
@@ -63,7 +63,7 @@ pub(crate) fn holding(share: Share, bytes: u64, mut response: Response) -> Respo
     })
 }
 
-struct Held {
+struct CountedBody {
     body: Body,
     /// Data that was read from the body but not passed on yet.
     piece: Bytes,
@@ -71,7 +71,7 @@ struct Held {
     _share: Share,
 }
 
-impl HttpBody for Held {
+impl HttpBody for CountedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -113,14 +113,14 @@ mod tests {
             answers_bytes_max,
             ..Limits::default()
         };
-        Budget::of_answers(&limits, &Metrics::new(Registry::new()))
+        Budget::of_responses(&limits, &Metrics::new(Registry::new()))
     }
 
     #[tokio::test]
-    async fn an_answer_goes_in_pieces_and_gives_its_share_back_with_the_last() {
+    async fn a_response_is_sent_in_pieces_and_then_releases_its_share() {
         let budget = budget(200 << 10);
         let text: Vec<u8> = (0..150 << 10).map(|n: u32| (n % 251) as u8).collect();
-        let answer = || held_in(&budget, Share::default(), Response::new(Body::from(text.clone())));
+        let answer = || count_in(&budget, Share::default(), Response::new(Body::from(text.clone())));
         let mut first = answer().unwrap().into_body();
         assert_eq!(first.size_hint().exact(), Some(150 << 10));
         assert_eq!(answer().unwrap_err().code(), "overloaded");
@@ -137,8 +137,8 @@ mod tests {
     #[tokio::test]
     async fn what_is_small_or_has_no_length_is_not_counted() {
         let budget = budget(0);
-        assert!(held_in(&budget, Share::default(), Response::new(Body::from("short"))).is_ok());
+        assert!(count_in(&budget, Share::default(), Response::new(Body::from("short"))).is_ok());
         let endless = futures::stream::iter([Ok::<_, axum::Error>(Bytes::from(vec![0; 4096]))]);
-        assert!(held_in(&budget, Share::default(), Response::new(Body::from_stream(endless))).is_ok());
+        assert!(count_in(&budget, Share::default(), Response::new(Body::from_stream(endless))).is_ok());
     }
 }

@@ -15,18 +15,18 @@ use crate::feed::tails::Tails;
 use crate::files::Files;
 use crate::inbox::index::Inbox;
 use crate::issuers::Issuers;
-use crate::kept::KeptMessages;
-use crate::long_work::Turns;
+use crate::kept::MessageCache;
+use crate::long_work::WorkPermits;
 use crate::metrics::Metrics;
 use crate::outgoing::Outgoing;
 use crate::password::Hasher;
-use crate::places::Places;
+use crate::places::ConcurrencyLimiter;
 use crate::presence::Presence;
 use crate::push::Push;
 use crate::rate_key::RateKey;
 use crate::rate_limit::{Rate, RateLimiter};
 use crate::replica::SharedReplica;
-use crate::sign_in::SignIns;
+use crate::sign_in::SignInLimiter;
 
 pub(crate) struct App {
     pub(crate) replica: SharedReplica,
@@ -34,23 +34,23 @@ pub(crate) struct App {
     pub(crate) accounts: Accounts,
     pub(crate) metrics: Metrics,
     pub(crate) hasher: Hasher,
-    pub(crate) places: Places,
+    pub(crate) concurrency: ConcurrencyLimiter,
     pub(crate) bodies: Budget,
     pub(crate) anonymous_bodies: Budget,
-    pub(crate) answers: Budget,
-    pub(crate) turns: Turns,
+    pub(crate) responses: Budget,
+    pub(crate) long_work: WorkPermits,
     pub(crate) files: Files,
-    pub(crate) sign_ins: SignIns,
+    pub(crate) sign_ins: SignInLimiter,
     pub(crate) issuers: Issuers,
     pub(crate) tails: Arc<Tails>,
-    pub(crate) kept: KeptMessages,
+    pub(crate) message_cache: MessageCache,
     pub(crate) inbox: Inbox,
     pub(crate) presence: Arc<Presence>,
     pub(crate) push: Push,
     pub(crate) bus: Bus,
     pub(crate) outgoing: Outgoing,
     /// Audit notes that are waiting to be written.
-    pub(crate) notes: Arc<Notes>,
+    pub(crate) audit_notes: Arc<Notes>,
     /// `None` if users are not rate-limited.
     pub(crate) user_rate: Option<RateLimiter<RateKey>>,
     /// Cancelled when the server begins to shut down, which ends all streams.
@@ -70,22 +70,22 @@ impl App {
         Arc::new(Self {
             replica,
             hasher: Hasher::new(),
-            places: Places::new(&limits, &metrics),
+            concurrency: ConcurrencyLimiter::new(&limits, &metrics),
             bodies: Budget::of_bodies(&limits, &metrics),
             anonymous_bodies: body::anonymous_budget(&limits, &metrics),
-            answers: Budget::of_answers(&limits, &metrics),
-            turns: Turns::new(),
+            responses: Budget::of_responses(&limits, &metrics),
+            long_work: WorkPermits::new(),
             files: Files::new(&limits),
-            sign_ins: SignIns::new(accounts.trusted_proxies.clone()),
+            sign_ins: SignInLimiter::new(accounts.trusted_proxies.clone()),
             issuers: Issuers::new(accounts.issuers.clone()),
             tails: Tails::new(&metrics),
-            kept: KeptMessages::new(&metrics),
+            message_cache: MessageCache::new(&metrics),
             inbox: Inbox::default(),
             presence: Presence::new(),
             push,
             bus,
             outgoing: Outgoing::new(&accounts.outgoing_allowed, &limits),
-            notes: Arc::default(),
+            audit_notes: Arc::default(),
             user_rate: user_rate(&limits).map(RateLimiter::new),
             metrics,
             closing: CancellationToken::new(),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use http::header::HeaderValue;
 use quorate_state_machine::apply::Response as Done;
 use quorate_state_machine::{
-    Act, Answered, Ask, Caller, Command, Envelope, GetPosition, Position, Query, Question, SpaceId,
+    AnyQuery, Caller, Command, Envelope, GetPosition, Position, Query, QueryResult, SpaceId, TypedCommand, TypedQuery,
 };
 
 use crate::app::App;
@@ -18,7 +18,7 @@ use crate::request::{Call, ReadIntent, WriteIntent};
 
 /// The result of a committed command, with the values for its response headers.
 pub(crate) struct Committed<A> {
-    pub(crate) done: A,
+    pub(crate) result: A,
     pub(crate) position: Position,
     pub(crate) replayed: bool,
 }
@@ -27,7 +27,7 @@ impl<A> Committed<A> {
     /// Returns the same commit with a different result, usually a part of the original one.
     pub(crate) fn with<B>(&self, done: B) -> Committed<B> {
         Committed {
-            done,
+            result: done,
             position: self.position,
             replayed: self.replayed,
         }
@@ -36,15 +36,15 @@ impl<A> Committed<A> {
 
 impl Committed<Done> {
     /// Converts the result to the response type of command `C`.
-    pub(crate) fn answering<C: Act>(self) -> Result<Committed<C::Answer>, Problem> {
+    pub(crate) fn into_typed<C: TypedCommand>(self) -> Result<Committed<C::Answer>, Problem> {
         let Self {
-            done,
+            result: done,
             position,
             replayed,
         } = self;
         match C::Answer::try_from(done) {
             Ok(done) => Ok(Committed {
-                done,
+                result: done,
                 position,
                 replayed,
             }),
@@ -70,13 +70,13 @@ const QUICK_BYTES_MAX: usize = 64 << 10;
 
 impl App {
     /// Queries this node's state for a stream. Returns `None` if the query reads more than `bytes_max` bytes of rows.
-    pub(crate) async fn ask_within<Q: Ask>(
+    pub(crate) async fn query_limited<Q: TypedQuery>(
         &self,
         caller: &Caller,
         question: Q,
         options: ReadOptions,
         bytes_max: usize,
-    ) -> Result<Option<Answered<Q::Answer>>, ReplicaError> {
+    ) -> Result<Option<QueryResult<Q::Answer>>, ReplicaError> {
         let mut query = query_of(caller.clone(), question);
         let mut limited = Limited::new(&mut query, bytes_max);
         self.replica.read(&mut limited, options).await?;
@@ -92,18 +92,19 @@ impl App {
         path_and_query: &str,
     ) -> Result<Committed<Done>, Problem> {
         let proposed = self.replica.write(envelope, options);
-        let written = tokio::time::timeout_at(latest(options.deadline), proposed)
+        let written = tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::CommitUnknown("no answer in time".to_owned())))
             .map_err(|error| Problem::from_replica(error, false, path_and_query))?;
         match written.outcome.response {
             Ok(done) => Ok(Committed {
-                done,
+                result: done,
                 position: written.position,
                 replayed: written.outcome.replayed,
             }),
             Err(rejection) => {
-                let mut problem = Problem::refused(rejection).with_header(X_POSITION, header(written.position));
+                let mut problem =
+                    Problem::refused(rejection).with_header(X_POSITION, position_header(written.position));
                 if written.outcome.replayed {
                     problem = problem.with_header(IDEMPOTENCY_REPLAYED, HeaderValue::from_static("true"));
                 }
@@ -115,27 +116,31 @@ impl App {
 
 impl Call {
     /// Proposes the command and waits for its outcome.
-    pub(crate) async fn write<C: Act>(&self, intent: WriteIntent, command: C) -> Result<Committed<C::Answer>, Problem> {
-        self.write_any(intent, command.into()).await?.answering::<C>()
+    pub(crate) async fn write<C: TypedCommand>(
+        &self,
+        intent: WriteIntent,
+        command: C,
+    ) -> Result<Committed<C::Answer>, Problem> {
+        self.write_any(intent, command.into()).await?.into_typed::<C>()
     }
 
     /// Like `write`, but validates the command first, so that invalid values do not cost a log entry.
-    pub(crate) async fn write_checked<C: Act>(
+    pub(crate) async fn write_checked<C: TypedCommand>(
         &self,
         intent: WriteIntent,
         command: C,
     ) -> Result<Committed<C::Answer>, Problem> {
         let mut command: Command = command.into();
         command.check().map_err(Problem::refused)?;
-        self.write_any(intent, command).await?.answering::<C>()
+        self.write_any(intent, command).await?.into_typed::<C>()
     }
 
     async fn write_any(&self, intent: WriteIntent, command: Command) -> Result<Committed<Done>, Problem> {
         if let Some(step) = &self.step {
-            return step.hand_over(command).await;
+            return step.submit(command).await;
         }
-        let told = self.told(&command);
-        let (caller, is_stranger) = (intent.caller()?, intent.is_stranger());
+        let told = self.audit_event(&command);
+        let (caller, is_stranger) = (intent.caller()?, intent.is_anonymous());
         let (mut envelope, options) = intent.into_envelope(self, command)?;
         if told.is_some() {
             envelope.request_id = self.origin(is_stranger).to_string();
@@ -147,10 +152,14 @@ impl Call {
         committed
     }
 
-    pub(crate) async fn read<Q: Ask>(&self, intent: ReadIntent, question: Q) -> Result<Read<Q::Answer>, Problem> {
+    pub(crate) async fn read<Q: TypedQuery>(
+        &self,
+        intent: ReadIntent,
+        question: Q,
+    ) -> Result<Read<Q::Answer>, Problem> {
         let mut query = query_of(intent.caller()?, question);
         let mut limited = Limited::new(&mut query, QUICK_BYTES_MAX);
-        self.put(&mut limited, intent.options).await?;
+        self.run_query(&mut limited, intent.options).await?;
         let (answered, share) = match limited.into_outcome() {
             Ok(answered) => (answered, None),
             Err(large) => Box::pin(self.read_large(query, large, intent.options)).await?,
@@ -159,37 +168,44 @@ impl Call {
     }
 
     /// Like `read`, but never waits for a permit. Returns `None` if the result is large.
-    pub(crate) async fn read_small<Q: Ask>(
+    pub(crate) async fn read_small<Q: TypedQuery>(
         &self,
         intent: &ReadIntent,
         question: Q,
     ) -> Result<Option<Read<Q::Answer>>, Problem> {
         let mut query = query_of(intent.caller()?, question);
         let mut limited = Limited::new(&mut query, QUICK_BYTES_MAX);
-        self.put(&mut limited, intent.options).await?;
+        self.run_query(&mut limited, intent.options).await?;
         let answered = limited.into_outcome().ok();
         answered.map(|answered| self.accept(intent, answered, None)).transpose()
     }
 
-    async fn read_large<Q: Ask>(
+    async fn read_large<Q: TypedQuery>(
         &self,
         query: Query<Q>,
-        TooLarge { caller, acts_for_many }: TooLarge,
+        TooLarge {
+            caller,
+            is_privileged: acts_for_many,
+        }: TooLarge,
         options: ReadOptions,
     ) -> Outcome<Q::Answer> {
-        let turn = self.app.turns.of_read(&caller, acts_for_many, options.deadline).await?;
-        let mut metered = Metered::new(query, caller, &self.app.answers);
+        let turn = self
+            .app
+            .long_work
+            .acquire_for_read(&caller, acts_for_many, options.deadline)
+            .await?;
+        let mut metered = Metered::new(query, caller, &self.app.responses);
         // The first attempt has already waited until the state was recent enough.
         let level = Level::Present;
-        self.put(&mut metered, ReadOptions { level, ..options }).await?;
+        self.run_query(&mut metered, ReadOptions { level, ..options }).await?;
         let outcome = metered.into_outcome()?;
-        self.long.go_on_aside(turn).await;
+        self.offload.switch_to_blocking(turn).await;
         Ok(outcome)
     }
 
-    async fn put(&self, question: &mut dyn Question, options: ReadOptions) -> Result<(), Problem> {
+    async fn run_query(&self, question: &mut dyn AnyQuery, options: ReadOptions) -> Result<(), Problem> {
         let asked = self.app.replica.read(question, options);
-        let answered = tokio::time::timeout_at(latest(options.deadline), asked)
+        let answered = tokio::time::timeout_at(deadline_with_slack(options.deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())));
         match answered {
@@ -199,9 +215,14 @@ impl Call {
         }
     }
 
-    fn accept<A>(&self, intent: &ReadIntent, answered: Answered<A>, share: Option<Share>) -> Result<Read<A>, Problem> {
+    fn accept<A>(
+        &self,
+        intent: &ReadIntent,
+        answered: QueryResult<A>,
+        share: Option<Share>,
+    ) -> Result<Read<A>, Problem> {
         if answered.as_admin {
-            self.note_look(intent.caller()?);
+            self.audit_read(intent.caller()?);
         }
         let position = position_of(&answered);
         match answered.answer {
@@ -211,7 +232,7 @@ impl Call {
                 _share: share,
             }),
             Err(rejection) => {
-                let problem = Problem::refused(rejection).with_header(X_POSITION, header(position));
+                let problem = Problem::refused(rejection).with_header(X_POSITION, position_header(position));
                 Err(if problem.is_position_expired() {
                     problem.with_oldest(position.to_string())
                 } else {
@@ -246,15 +267,15 @@ fn query_of<Q>(caller: Caller, question: Q) -> Query<Q> {
     }
 }
 
-pub(crate) fn latest(deadline: Instant) -> tokio::time::Instant {
+pub(crate) fn deadline_with_slack(deadline: Instant) -> tokio::time::Instant {
     (deadline + DEADLINE_SLACK).into()
 }
 
 /// Returns the position of the state that a result was read from.
-pub(crate) fn position_of<A>(answered: &Answered<A>) -> Position {
+pub(crate) fn position_of<A>(answered: &QueryResult<A>) -> Position {
     Position::after(answered.epoch, SpaceId::MAIN, answered.revision)
 }
 
-pub(crate) fn header(position: Position) -> HeaderValue {
+pub(crate) fn position_header(position: Position) -> HeaderValue {
     HeaderValue::try_from(position.to_string()).expect("a position is digits and dots")
 }

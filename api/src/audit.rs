@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
-use quorate_state_machine::audit::{About, By, Deed, End, Note, OF_THE_NODE, Origin, Person, of_command};
+use quorate_state_machine::audit::{
+    Actor, AuditAction, AuditDetail, AuditResult, INTERNAL_REQUEST_ID, Note, NoteActor, Origin, of_command,
+};
 use quorate_state_machine::limits::AUDIT_NOTES_MAX;
 use quorate_state_machine::{Caller, Code, Command, Conditions, Envelope, Idempotency, Me, NoteAudit, SpaceId, WhoAmI};
 use tokio::sync::Notify;
@@ -18,99 +20,99 @@ use crate::client_address::client_address;
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::request::Call;
-use crate::sign_in::Peer;
+use crate::sign_in::RemoteAddr;
 
 /// The interval for which notes are collected before they are written to the log together.
-const GATHERED_FOR: Duration = Duration::from_secs(1);
+const BATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval while there are too many notes, as when an attacker guesses passwords or floods the audit to hide
 /// something. It limits the growth of the log and the state to about 100 MB a day.
-const GATHERED_IN_A_FLOOD: Duration = Duration::from_secs(10);
+const FLOOD_BATCH_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of summary notes. Notes that do not fit are merged into summaries, which have a count but no
 /// details.
-const SUMS_MAX: usize = AUDIT_NOTES_MAX / 8;
+const SUMMARIES_MAX: usize = AUDIT_NOTES_MAX / 8;
 /// The maximum number of distinct pending notes. One slot is reserved for the count of notes that fit in no summary.
-const DETAILS_MAX: usize = AUDIT_NOTES_MAX - SUMS_MAX - 1;
+const DETAILS_MAX: usize = AUDIT_NOTES_MAX - SUMMARIES_MAX - 1;
 /// Anyone can cause refusals, so they get only half of the notes and summaries. That leaves space for admins' actions.
 const REFUSALS_MAX: usize = AUDIT_NOTES_MAX / 2;
-const REFUSAL_SUMS_MAX: usize = SUMS_MAX / 2;
+const REFUSAL_SUMMARIES_MAX: usize = SUMMARIES_MAX / 2;
 /// The time within which a repeated action is noted only once. Programs read a room many times a second.
-const SAME_WITHIN: Duration = Duration::from_secs(60);
+const REPEAT_WINDOW: Duration = Duration::from_secs(60);
 /// The number of recent notes that are remembered to detect repeats. An action that was forgotten is noted again.
-const SAME_MAX: usize = 256;
+const RECENT_MAX: usize = 256;
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that a stopping node has to write its remaining notes. It has handed over leadership by then, so it retries
 /// often.
-const FINISH_WITHIN: Duration = Duration::from_secs(1);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 const FINISH_RETRY: Duration = Duration::from_millis(50);
 
 /// An audit action and the objects that it concerns.
-pub(crate) type Told = (Deed, Vec<About>);
+pub(crate) type AuditEvent = (AuditAction, Vec<AuditDetail>);
 
 /// The audit notes that are waiting to be written to the log.
 #[derive(Default)]
 pub(crate) struct Notes {
     /// Held to scan a few hundred entries, never across an await.
-    gathered: Mutex<Gathered>,
-    news: Arc<Notify>,
+    pending: Mutex<Pending>,
+    added: Arc<Notify>,
     /// Held while a batch of notes is being written.
     writing: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
-struct Gathered {
+struct Pending {
     notes: Vec<Note>,
-    sums: Vec<Note>,
+    summaries: Vec<Note>,
     left_out: u32,
-    /// The notes added within [`SAME_WITHIN`], oldest first.
-    lately: VecDeque<(Instant, Note)>,
+    /// The notes added within [`REPEAT_WINDOW`], oldest first.
+    recent: VecDeque<(Instant, Note)>,
 }
 
 impl Notes {
-    fn lock(&self) -> MutexGuard<'_, Gathered> {
-        self.gathered.lock().expect("nothing panics while it holds the lock")
+    fn lock(&self) -> MutexGuard<'_, Pending> {
+        self.pending.lock().expect("nothing panics while it holds the lock")
     }
 
     fn add(&self, note: Note) {
         self.lock().add(note);
-        self.news.notify_one();
+        self.added.notify_one();
     }
 
     /// Adds the note unless an equal one was added recently.
     fn add_once(&self, note: Note, now: Instant) {
         let mut gathered = self.lock();
         gathered
-            .lately
-            .retain(|(since, _)| now.duration_since(*since) < SAME_WITHIN);
-        if gathered.lately.iter().any(|(_, known)| is_same(known, &note)) {
+            .recent
+            .retain(|(since, _)| now.duration_since(*since) < REPEAT_WINDOW);
+        if gathered.recent.iter().any(|(_, known)| is_same(known, &note)) {
             return;
         }
         // A note that was only counted is not remembered, so its next repeat can be recorded in full.
         if gathered.add(note.clone()) {
-            if gathered.lately.len() >= SAME_MAX {
-                gathered.lately.pop_front();
+            if gathered.recent.len() >= RECENT_MAX {
+                gathered.recent.pop_front();
             }
-            gathered.lately.push_back((now, note));
+            gathered.recent.push_back((now, note));
         }
         drop(gathered);
-        self.news.notify_one();
+        self.added.notify_one();
     }
 }
 
 impl Drop for Notes {
     /// Wakes the writer task so that it exits.
     fn drop(&mut self) {
-        self.news.notify_one();
+        self.added.notify_one();
     }
 }
 
-impl Gathered {
+impl Pending {
     /// Adds the note. Returns `false` if there was no space for its details and it was only counted.
     fn add(&mut self, note: Note) -> bool {
         let (details, sums) = match note.end {
-            End::Refused(_) => (REFUSALS_MAX, REFUSAL_SUMS_MAX),
-            End::Done | End::Begun => (DETAILS_MAX, SUMS_MAX),
+            AuditResult::Refused(_) => (REFUSALS_MAX, REFUSAL_SUMMARIES_MAX),
+            AuditResult::Done | AuditResult::Begun => (DETAILS_MAX, SUMMARIES_MAX),
         };
-        let Some(note) = put(&mut self.notes, note, details) else {
+        let Some(note) = merge_or_push(&mut self.notes, note, details) else {
             return true;
         };
         // An authenticated caller gets one summary, regardless of how many addresses they use.
@@ -124,7 +126,7 @@ impl Gathered {
             about: Vec::new(),
             ..note
         };
-        if put(&mut self.sums, sum, sums).is_some() {
+        if merge_or_push(&mut self.summaries, sum, sums).is_some() {
             self.left_out = self.left_out.saturating_add(1);
         }
         false
@@ -133,16 +135,16 @@ impl Gathered {
     /// Takes all pending notes, and also returns whether there was a flood.
     fn take(&mut self) -> (Vec<Note>, bool) {
         let mut notes = std::mem::take(&mut self.notes);
-        let sums = std::mem::take(&mut self.sums);
+        let sums = std::mem::take(&mut self.summaries);
         let left_out = std::mem::take(&mut self.left_out);
         let is_flood = !sums.is_empty();
         notes.extend(sums);
         notes.extend((left_out > 0).then(|| Note {
             by: None,
             origin: Origin::read(""),
-            deed: Deed::LeaveOut,
+            deed: AuditAction::LeaveOut,
             about: Vec::new(),
-            end: End::Done,
+            end: AuditResult::Done,
             times: left_out,
         }));
         (notes, is_flood)
@@ -150,7 +152,7 @@ impl Gathered {
 }
 
 /// Merges the note into an equal one or appends it. Returns the note if the list is full.
-fn put(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Note> {
+fn merge_or_push(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Note> {
     if let Some(known) = notes.iter_mut().find(|known| is_same(known, &note)) {
         known.times = known.times.saturating_add(note.times);
         return None;
@@ -172,7 +174,7 @@ fn is_same(one: &Note, other: &Note) -> bool {
 /// Writes notes to the log until the node shuts down.
 pub(crate) async fn run(app: Weak<App>) {
     let Some(first) = app.upgrade() else { return };
-    let (news, closing) = (Arc::clone(&first.notes.news), first.closing.clone());
+    let (news, closing) = (Arc::clone(&first.audit_notes.added), first.closing.clone());
     drop(first);
     loop {
         tokio::select! {
@@ -182,7 +184,7 @@ pub(crate) async fn run(app: Weak<App>) {
             () = news.notified() => {}
         }
         let Some(app) = app.upgrade() else { return };
-        let Some(pause) = write_gathered(&app).await else {
+        let Some(pause) = write_pending(&app).await else {
             return;
         };
         drop(app);
@@ -192,19 +194,19 @@ pub(crate) async fn run(app: Weak<App>) {
 
 /// Writes the remaining notes. Call it after the last request has finished.
 pub(crate) async fn finish(app: &App) {
-    if tokio::time::timeout(FINISH_WITHIN, write_gathered(app)).await.is_err() {
+    if tokio::time::timeout(FINISH_TIMEOUT, write_pending(app)).await.is_err() {
         tracing::warn!("the most recent refusals and reads may be missing from the audit");
     }
 }
 
 /// Writes the pending notes and returns the pause before the next batch, or `None` if the node has shut down.
-async fn write_gathered(app: &App) -> Option<Duration> {
-    let _writing = app.notes.writing.lock().await;
-    let (gathered, is_flood) = app.notes.lock().take();
+async fn write_pending(app: &App) -> Option<Duration> {
+    let _writing = app.audit_notes.writing.lock().await;
+    let (gathered, is_flood) = app.audit_notes.lock().take();
     if !gathered.is_empty() && !write(app, gathered).await {
         return None;
     }
-    Some(if is_flood { GATHERED_IN_A_FLOOD } else { GATHERED_FOR })
+    Some(if is_flood { FLOOD_BATCH_INTERVAL } else { BATCH_INTERVAL })
 }
 
 /// Retries until the notes are written exactly once. New notes queue up meanwhile, within their limits. Returns `false`
@@ -213,12 +215,12 @@ async fn write(app: &App, notes: Vec<Note>) -> bool {
     let envelope = envelope(notes);
     loop {
         let deadline = Instant::now() + WRITE_TIMEOUT;
-        match app.replica.write(envelope.clone(), until(deadline)).await {
+        match app.replica.write(envelope.clone(), write_options(deadline)).await {
             Ok(_) => return true,
             Err(ReplicaError::ShuttingDown) => return false,
             Err(error) => tracing::debug!(%error, "failed to write audit notes, retrying"),
         }
-        let pause = tokio::time::sleep(GATHERED_FOR);
+        let pause = tokio::time::sleep(BATCH_INTERVAL);
         tokio::select! {
             () = pause => {}
             () = app.closing.cancelled() => tokio::time::sleep(FINISH_RETRY).await,
@@ -226,7 +228,7 @@ async fn write(app: &App, notes: Vec<Note>) -> bool {
     }
 }
 
-fn until(deadline: Instant) -> WriteOptions {
+fn write_options(deadline: Instant) -> WriteOptions {
     WriteOptions {
         deadline,
         redirect: false,
@@ -237,7 +239,7 @@ fn envelope(notes: Vec<Note>) -> Envelope {
     Envelope {
         space: SpaceId::MAIN,
         caller: Caller::Root,
-        request_id: OF_THE_NODE.to_owned(),
+        request_id: INTERNAL_REQUEST_ID.to_owned(),
         // The key makes it safe to retry when the outcome is unknown.
         idempotency: Some(Idempotency {
             key: format!("audit-{:032x}", rand::random::<u128>()),
@@ -251,9 +253,9 @@ fn envelope(notes: Vec<Note>) -> Envelope {
 impl App {
     /// Resolves the caller to a user right away, because the session may end before the note is written. This reads the
     /// local state and does not wait.
-    fn known(&self, caller: Caller) -> By {
+    fn resolve_caller(&self, caller: Caller) -> NoteActor {
         if caller == Caller::Root {
-            return By::Caller(caller);
+            return NoteActor::Caller(caller);
         }
         let options = ReadOptions {
             deadline: Instant::now() + WRITE_TIMEOUT,
@@ -263,14 +265,14 @@ impl App {
         let asked = self.replica.ask(caller.clone(), WhoAmI, options);
         let answered = tokio::task::unconstrained(asked).now_or_never().and_then(Result::ok);
         match answered.and_then(|answered| answered.answer.ok()) {
-            Some(Me { user, id, role, .. }) => By::Person(Person { id, name: user, role }),
-            None => By::Caller(caller),
+            Some(Me { user, id, role, .. }) => NoteActor::Person(Actor { id, name: user, role }),
+            None => NoteActor::Caller(caller),
         }
     }
 
-    fn note(&self, caller: Option<Caller>, origin: Origin, (deed, about): Told, end: End) -> Note {
+    fn note(&self, caller: Option<Caller>, origin: Origin, (deed, about): AuditEvent, end: AuditResult) -> Note {
         Note {
-            by: caller.map(|caller| self.known(caller)),
+            by: caller.map(|caller| self.resolve_caller(caller)),
             origin,
             deed,
             about,
@@ -284,16 +286,16 @@ impl App {
         if !self.replica.is_audited() {
             return false;
         }
-        let told = (Deed::ReadRoom, vec![About::Room(room.to_owned())]);
-        let note = self.note(Some(caller.clone()), origin.clone(), told, End::Done);
-        self.notes.add_once(note, Instant::now());
+        let told = (AuditAction::ReadRoom, vec![AuditDetail::Room(room.to_owned())]);
+        let note = self.note(Some(caller.clone()), origin.clone(), told, AuditResult::Done);
+        self.audit_notes.add_once(note, Instant::now());
         true
     }
 }
 
 impl Call {
     /// Returns the audit action for the command, or `None` if such commands are not audited or auditing is off.
-    pub(crate) fn told(&self, command: &Command) -> Option<Told> {
+    pub(crate) fn audit_event(&self, command: &Command) -> Option<AuditEvent> {
         of_command(command).filter(|_| self.app.replica.is_audited())
     }
 
@@ -307,13 +309,13 @@ impl Call {
     }
 
     fn client_address(&self) -> Option<IpAddr> {
-        let Peer(peer) = self.parts.extensions.get()?;
+        let RemoteAddr(peer) = self.parts.extensions.get()?;
         let trusted = &self.app.accounts.trusted_proxies;
         Some(client_address(peer.ip(), &self.parts.headers, trusted))
     }
 
     /// Notes a refusal that was caused by the caller's identity. `caller` is `None` for an anonymous request.
-    pub(crate) fn note_refused(&self, caller: Option<Caller>, told: Told, problem: &Problem) {
+    pub(crate) fn note_refused(&self, caller: Option<Caller>, told: AuditEvent, problem: &Problem) {
         let of_person = [
             Code::Forbidden,
             Code::NotAMember,
@@ -321,22 +323,24 @@ impl Call {
             Code::Unauthenticated,
             Code::RateLimited,
         ];
-        if problem.refused_for().is_some_and(|code| of_person.contains(&code)) {
+        if problem.refusal_code().is_some_and(|code| of_person.contains(&code)) {
             self.note_failed(caller, told, problem);
         }
     }
 
     /// Notes a refusal, regardless of its cause.
-    pub(crate) fn note_failed(&self, caller: Option<Caller>, told: Told, problem: &Problem) {
-        if let Some(code) = problem.refused_for()
+    pub(crate) fn note_failed(&self, caller: Option<Caller>, told: AuditEvent, problem: &Problem) {
+        if let Some(code) = problem.refusal_code()
             && self.app.replica.is_audited()
         {
-            self.app.notes.add(self.note(caller, told, End::Refused(code)));
+            self.app
+                .audit_notes
+                .add(self.note(caller, told, AuditResult::Refused(code)));
         }
     }
 
     /// Notes that an admin read a room without being a member.
-    pub(crate) fn note_look(&self, caller: Caller) {
+    pub(crate) fn audit_read(&self, caller: Caller) {
         if self.app.replica.is_audited() {
             let room = match self.operation.path.contains("{room}") {
                 true => self.name("room").ok(),
@@ -345,36 +349,41 @@ impl Call {
                     .ok()
                     .and_then(|query| query.get("room").map(str::to_owned)),
             };
-            self.note_look_into(caller, room);
+            self.audit_read_of(caller, room);
         }
     }
 
-    /// Like `note_look`, for a room that the request may not name itself.
-    pub(crate) fn note_look_into(&self, caller: Caller, room: Option<String>) {
-        self.note_once(caller, (Deed::ReadRoom, room.map(About::Room).into_iter().collect()));
+    /// Like `audit_read`, for a room that the request may not name itself.
+    pub(crate) fn audit_read_of(&self, caller: Caller, room: Option<String>) {
+        self.note_once(
+            caller,
+            (AuditAction::ReadRoom, room.map(AuditDetail::Room).into_iter().collect()),
+        );
     }
 
     /// Notes a completed action.
-    pub(crate) fn note_done(&self, caller: Caller, told: Told) {
+    pub(crate) fn note_done(&self, caller: Caller, told: AuditEvent) {
         if self.app.replica.is_audited() {
-            self.app.notes.add(self.note(Some(caller), told, End::Done));
+            self.app
+                .audit_notes
+                .add(self.note(Some(caller), told, AuditResult::Done));
         }
     }
 
     /// Notes a completed action, unless the same action was noted recently.
-    pub(crate) fn note_once(&self, caller: Caller, told: Told) {
+    pub(crate) fn note_once(&self, caller: Caller, told: AuditEvent) {
         if self.app.replica.is_audited() {
-            let note = self.note(Some(caller), told, End::Done);
-            self.app.notes.add_once(note, Instant::now());
+            let note = self.note(Some(caller), told, AuditResult::Done);
+            self.app.audit_notes.add_once(note, Instant::now());
         }
     }
 
     /// Records an action before it starts. If that fails by the request's deadline, the action fails too, because both
     /// need a majority.
-    pub(crate) async fn note_begun(&self, caller: Caller, told: Told, deadline: Instant) {
+    pub(crate) async fn note_begun(&self, caller: Caller, told: AuditEvent, deadline: Instant) {
         if self.app.replica.is_audited() {
-            let note = self.note(Some(caller), told, End::Begun);
-            let written = self.app.replica.write(envelope(vec![note]), until(deadline));
+            let note = self.note(Some(caller), told, AuditResult::Begun);
+            let written = self.app.replica.write(envelope(vec![note]), write_options(deadline));
             let written = tokio::time::timeout_at(deadline.into(), written).await;
             let why = match written {
                 Ok(Ok(_)) => return,
@@ -385,7 +394,7 @@ impl Call {
         }
     }
 
-    fn note(&self, caller: Option<Caller>, told: Told, end: End) -> Note {
+    fn note(&self, caller: Option<Caller>, told: AuditEvent, end: AuditResult) -> Note {
         self.app.note(caller, self.origin(false), told, end)
     }
 }
@@ -394,18 +403,18 @@ impl Call {
 mod tests {
     use super::*;
 
-    fn note(user: usize, end: End) -> Note {
+    fn note(user: usize, end: AuditResult) -> Note {
         Note {
             by: None,
             origin: Origin::read(&format!("r-{user} 1 192.0.2.1")),
-            deed: Deed::SignIn,
-            about: vec![About::User(format!("user-{user}"))],
+            deed: AuditAction::SignIn,
+            about: vec![AuditDetail::User(format!("user-{user}"))],
             end,
             times: 1,
         }
     }
 
-    const REFUSED: End = End::Refused(Code::Unauthenticated);
+    const REFUSED: AuditResult = AuditResult::Refused(Code::Unauthenticated);
 
     #[test]
     fn a_flood_of_refusals_is_counted_and_leaves_room_for_others() {
@@ -415,14 +424,14 @@ mod tests {
                 notes.add(note(user, REFUSED));
             }
         }
-        notes.add(note(0, End::Done));
+        notes.add(note(0, AuditResult::Done));
         let (taken, is_flood) = notes.lock().take();
         assert!(is_flood);
         assert_eq!(taken.len(), REFUSALS_MAX + 2);
         assert!(taken[..REFUSALS_MAX].iter().all(|note| note.times == 3));
-        assert_eq!(taken[REFUSALS_MAX].end, End::Done);
+        assert_eq!(taken[REFUSALS_MAX].end, AuditResult::Done);
         let sum = taken.last().unwrap();
-        assert_eq!((sum.deed, sum.end), (Deed::SignIn, REFUSED));
+        assert_eq!((sum.deed, sum.end), (AuditAction::SignIn, REFUSED));
         assert!(sum.about.is_empty());
         assert_eq!(sum.times as usize, 3 * (1000 - REFUSALS_MAX));
         assert_eq!(sum.origin.address, note(0, REFUSED).origin.address);
@@ -440,18 +449,21 @@ mod tests {
             });
         }
         let (taken, _) = notes.lock().take();
-        let told = REFUSALS_MAX + REFUSAL_SUMS_MAX;
+        let told = REFUSALS_MAX + REFUSAL_SUMMARIES_MAX;
         assert_eq!(taken.len(), told + 1);
         let left_out = taken.last().unwrap();
-        assert_eq!((left_out.deed, left_out.times as usize), (Deed::LeaveOut, 1000 - told));
+        assert_eq!(
+            (left_out.deed, left_out.times as usize),
+            (AuditAction::LeaveOut, 1000 - told)
+        );
     }
 
     #[test]
-    fn who_reads_more_than_there_is_room_for_is_named_all_the_same() {
+    fn a_reader_beyond_the_limit_is_still_named_in_a_summary() {
         let (notes, now) = (Notes::default(), Instant::now());
         let read = |name: &str, room: usize| Note {
-            by: Some(By::Caller(Caller::User(name.to_owned()))),
-            ..note(room, End::Done)
+            by: Some(NoteActor::Caller(Caller::User(name.to_owned()))),
+            ..note(room, AuditResult::Done)
         };
         for room in 0..1000 {
             notes.add_once(read("bob", room), now);
@@ -475,7 +487,7 @@ mod tests {
     fn what_is_done_again_and_again_is_noted_once_a_minute() {
         let (notes, now) = (Notes::default(), Instant::now());
         for seconds in [0, 1, 59, 60, 61] {
-            notes.add_once(note(0, End::Done), now + Duration::from_secs(seconds));
+            notes.add_once(note(0, AuditResult::Done), now + Duration::from_secs(seconds));
         }
         let (taken, _) = notes.lock().take();
         assert_eq!(taken.iter().map(|note| note.times).collect::<Vec<_>>(), [2]);

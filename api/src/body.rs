@@ -14,16 +14,16 @@ use crate::app::App;
 use crate::budget::{BODY_COPIES, Budget, LARGE_BYTES, Share};
 use crate::config::Limits;
 use crate::json::scan;
-use crate::long_work::{HUGE_BYTES, aside_if};
+use crate::long_work::{HUGE_BYTES, block_in_place_if};
 use crate::metrics::Metrics;
-use crate::places::{Class, Place};
+use crate::places::{Class, Permit};
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 use crate::{known, sign_in};
 
 /// A small body that is incomplete after this time counts against its caller's share. The delay exists because many
 /// clients send head and body separately, and that alone must not cost a look-up of the caller.
-const PROMPT_TIME: Duration = Duration::from_millis(50);
+const UNCOUNTED_TIME_MAX: Duration = Duration::from_millis(50);
 /// A longer body also counts against its caller's share while the request waits for a lock or for other receipts.
 pub(crate) const WAITING_BYTES_MIN: usize = 4 << 10;
 /// The memory that a connection with an open request needs, besides the request's own bytes.
@@ -61,8 +61,8 @@ pub(crate) async fn read(
     let mut all = BytesMut::new();
     let mut share = Share::default();
     let mut pace = Pace::begin(limits);
-    let mut place: Option<Place> = None;
-    let late_at = Instant::now() + PROMPT_TIME;
+    let mut place: Option<Permit> = None;
+    let late_at = Instant::now() + UNCOUNTED_TIME_MAX;
     let mut late_share: Option<Waiting> = None;
     loop {
         let frame = match body.frame().now_or_never() {
@@ -70,9 +70,9 @@ pub(crate) async fn read(
             None => {
                 // Most bodies arrive with their headers, so a permit is taken only when there is a wait.
                 if place.is_none() {
-                    place = Some(app.place(Class::Body, headers).await?);
+                    place = Some(app.acquire_permit(Class::Body, headers).await?);
                 }
-                let mut look_at = pace.look_at();
+                let mut look_at = pace.next_check();
                 if Instant::now() < late_at {
                     look_at = look_at.min(late_at);
                 } else if !share.is_large()
@@ -144,7 +144,7 @@ pub(crate) async fn count_waiting(
             let caller = known::limited_caller(app, &parts.headers).await;
             let address = || RateKey::Address(sign_in::address(parts, &app.accounts.trusted_proxies));
             waiting.insert(Waiting {
-                of_address: (caller == Some(RateKey::Nobody)).then(|| Share::large(Some(address()))),
+                of_address: (caller == Some(RateKey::Anonymous)).then(|| Share::large(Some(address()))),
                 of_caller: caller.map_or_else(Share::default, |caller| Share::large(Some(caller))),
             })
         }
@@ -177,7 +177,7 @@ pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
     if body.len() <= LARGE_BYTES / 4 {
         return body.len();
     }
-    let expanded = body.len() + aside_if(body.len() > HUGE_BYTES, || scan::growth(body));
+    let expanded = body.len() + block_in_place_if(body.len() > HUGE_BYTES, || scan::growth(body));
     expanded.min(limits.bodies_bytes_max / 4).max(body.len())
 }
 
@@ -202,7 +202,7 @@ impl Pace {
         }
     }
 
-    pub(crate) fn look_at(&self) -> Instant {
+    pub(crate) fn next_check(&self) -> Instant {
         self.window_ends.min(self.deadline)
     }
 
@@ -210,7 +210,10 @@ impl Pace {
     pub(crate) fn check(&mut self, bytes: usize) -> Result<(), Problem> {
         let now = Instant::now();
         if now >= self.deadline {
-            return Err(Problem::new(Kind::BodyTimeout, "the request body took too long to arrive"));
+            return Err(Problem::new(
+                Kind::BodyTimeout,
+                "the request body took too long to arrive",
+            ));
         }
         if now < self.window_ends {
             return Ok(());
@@ -247,7 +250,7 @@ pub(crate) async fn drain(mut body: Body, declared_bytes: Option<u64>, expects_c
 }
 
 /// Drains a refused upload in the background, because it may be too long to wait for before responding.
-pub(crate) fn drain_aside(mut body: Body, expects_continue: bool) {
+pub(crate) fn drain_in_background(mut body: Body, expects_continue: bool) {
     if !expects_continue {
         let drained = async move { while let Some(Ok(_)) = body.frame().await {} };
         tokio::spawn(tokio::time::timeout(DRAIN_TIME_MAX, drained));

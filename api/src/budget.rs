@@ -26,7 +26,7 @@ pub(crate) const BODY_COPIES: usize = 2;
 /// is 220 MiB.
 const OVERSIZED_ANSWERS_MAX: usize = 2;
 /// A caller's streams wait while the caller holds 1/32 of the budget. So it takes eight callers to block all streams.
-const STREAMS_OF_CALLER_PART: usize = 32;
+const CALLER_STREAMS_DIVISOR: usize = 32;
 
 /// A limit on the bytes that a node holds for either request bodies or responses.
 #[derive(Clone)]
@@ -85,7 +85,7 @@ impl Budget {
         Self::new(limits.bodies_bytes_max, 0, "request bodies", "body_bytes", metrics)
     }
 
-    pub(crate) fn of_answers(limits: &Limits, metrics: &Metrics) -> Self {
+    pub(crate) fn of_responses(limits: &Limits, metrics: &Metrics) -> Self {
         let bytes_max = limits.answers_bytes_max;
         Self::new(bytes_max, OVERSIZED_ANSWERS_MAX, "responses", "answer_bytes", metrics)
     }
@@ -145,7 +145,7 @@ impl Budget {
         let mut share = Share::large(caller.clone());
         share.events = Some(events);
         let mut used = self.used();
-        if !self.has_room_for(&used, caller) || events == Events::Own && !self.has_room_for_streams(&used) {
+        if !self.has_caller_space(&used, caller) || events == Events::Own && !self.has_stream_space(&used) {
             return None;
         }
         self.add(&mut used, &mut share, bytes);
@@ -153,26 +153,26 @@ impl Budget {
     }
 
     /// Waits until the caller's streams may read more.
-    pub(crate) async fn room_for(&self, caller: &Option<RateKey>) {
-        self.until(|used| self.has_room_for(used, caller)).await;
+    pub(crate) async fn wait_for_caller_space(&self, caller: &Option<RateKey>) {
+        self.wait_until(|used| self.has_caller_space(used, caller)).await;
     }
 
     /// Waits until streams may read more.
-    pub(crate) async fn room_for_streams(&self) {
-        self.until(|used| self.has_room_for_streams(used)).await;
+    pub(crate) async fn wait_for_stream_space(&self) {
+        self.wait_until(|used| self.has_stream_space(used)).await;
     }
 
-    fn has_room_for(&self, used: &Used, caller: &Option<RateKey>) -> bool {
+    fn has_caller_space(&self, used: &Used, caller: &Option<RateKey>) -> bool {
         let own = caller.as_ref().and_then(|caller| used.by_caller.get(caller));
-        own.is_none_or(|own| *own < self.0.bytes_max / STREAMS_OF_CALLER_PART)
+        own.is_none_or(|own| *own < self.0.bytes_max / CALLER_STREAMS_DIVISOR)
     }
 
-    fn has_room_for_streams(&self, used: &Used) -> bool {
+    fn has_stream_space(&self, used: &Used) -> bool {
         let quarter = self.0.bytes_max / 4;
         used.streams <= quarter && used.large <= 3 * quarter
     }
 
-    async fn until(&self, holds: impl Fn(&Used) -> bool) {
+    async fn wait_until(&self, holds: impl Fn(&Used) -> bool) {
         loop {
             // Register before the check, so that no wake-up is missed.
             let freed = self.0.freed.notified();
@@ -184,7 +184,7 @@ impl Budget {
     }
 
     fn add(&self, used: &mut Used, share: &mut Share, more: usize) {
-        share.each_sum(used, |sum| *sum += more);
+        share.update_totals(used, |sum| *sum += more);
         if let Some(caller) = &share.caller {
             *used.by_caller.entry(caller.clone()).or_default() += more;
         }
@@ -240,7 +240,7 @@ impl Share {
     }
 
     /// Applies `change` to each node-wide total that includes this share.
-    fn each_sum(&self, used: &mut Used, change: impl Fn(&mut usize)) {
+    fn update_totals(&self, used: &mut Used, change: impl Fn(&mut usize)) {
         if self.events == Some(Events::Shared) {
             return;
         }
@@ -258,7 +258,7 @@ impl Drop for Share {
     fn drop(&mut self) {
         let Some(budget) = &self.budget else { return };
         let mut used = budget.used();
-        self.each_sum(&mut used, |sum| *sum -= self.bytes);
+        self.update_totals(&mut used, |sum| *sum -= self.bytes);
         if self.is_oversized {
             used.oversized.retain(|caller| *caller != self.caller);
         }
@@ -334,15 +334,15 @@ mod tests {
     }
 
     #[test]
-    fn streams_wait_for_room_of_their_caller_and_of_all_streams() {
+    fn streams_wait_for_the_per_caller_and_the_total_budget() {
         let budget = Budget::new(3200, 2, "bytes", "bytes", &Metrics::new(Registry::new()));
         let _shared = budget.try_hold(&user(1), 3200, Events::Shared).unwrap();
         assert!(budget.try_hold(&user(1), 1, Events::Shared).is_none());
-        assert!(budget.room_for(&user(1)).now_or_never().is_none());
+        assert!(budget.wait_for_caller_space(&user(1)).now_or_never().is_none());
         let own = budget.try_hold(&user(2), 801, Events::Own).unwrap();
         assert!(budget.try_hold(&user(3), 1, Events::Own).is_none());
         assert!(budget.try_hold(&user(3), 1, Events::Shared).is_some());
-        let mut waiting = Box::pin(budget.room_for_streams());
+        let mut waiting = Box::pin(budget.wait_for_stream_space());
         assert!(waiting.as_mut().now_or_never().is_none());
         drop(own);
         assert!(waiting.now_or_never().is_some());

@@ -8,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::rate_key::RateKey;
 
-pub(crate) struct CallerTurns {
+pub(crate) struct CallerPermits {
     all: Arc<Semaphore>,
     of_one_caller: usize,
     /// The queue of each caller; `None` is root. Idle callers are removed before the map grows. Held for a look-up,
@@ -23,11 +23,11 @@ pub(crate) struct Head {
 }
 
 /// A permit for expensive work, released on drop.
-pub(crate) struct Turn {
+pub(crate) struct WorkPermit {
     _permits: [OwnedSemaphorePermit; 2],
 }
 
-impl CallerTurns {
+impl CallerPermits {
     pub(crate) fn new(at_once: usize) -> Self {
         Self {
             all: Arc::new(Semaphore::new(at_once)),
@@ -68,9 +68,9 @@ impl CallerTurns {
 
 impl Head {
     /// Waits for a permit, behind the other callers' first requests.
-    pub(crate) async fn turn(self) -> Turn {
+    pub(crate) async fn acquire(self) -> WorkPermit {
         let any = self.all.acquire_owned().await.expect("the semaphore is never closed");
-        Turn {
+        WorkPermit {
             _permits: [self.own, any],
         }
     }
@@ -84,10 +84,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_caller_gets_half_of_the_turns_and_is_forgotten_afterwards() {
-        let turns = CallerTurns::new(2);
+    fn one_caller_gets_half_of_the_permits_and_is_removed_afterwards() {
+        let turns = CallerPermits::new(2);
         let of = |user| Some(RateKey::User(UserId(user)));
-        let take = |user| async { turns.head(&of(user)).await.turn().await }.now_or_never();
+        let take = |user| async { turns.head(&of(user)).await.acquire().await }.now_or_never();
         let first = take(1);
         assert!(first.is_some() && take(1).is_none());
         let second = take(2);

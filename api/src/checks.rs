@@ -8,7 +8,7 @@ use quorate_state_machine::{Rejection, fields, names};
 
 use crate::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr};
 use crate::json::bodies::{LockData, StoredValue};
-use crate::json::free::{FreeObject, FreeValue};
+use crate::json::free::{CanonicalObject, CanonicalValue};
 use crate::json::scan;
 use crate::problem::Problem;
 
@@ -60,9 +60,7 @@ pub(crate) fn new_node(node: &NewNode) -> Result<(), Problem> {
     node_id("id", node.id)?;
     node.replaces.map_or(Ok(()), |old| node_id("replaces", old))?;
     if node.replaces == Some(node.id) {
-        return Err(Problem::bad_request(
-            "replaces: a node cannot replace itself",
-        ));
+        return Err(Problem::bad_request("replaces: a node cannot replace itself"));
     }
     check_client_url(&node.client_url).map_err(|why| Problem::bad_request(format!("client_url: {why}")))?;
     check_peer_addr(&node.peer_addr).map_err(|why| Problem::bad_request(format!("peer_addr: {why}")))?;
@@ -103,43 +101,49 @@ const ATTRIBUTES_DEPTH_MAX: usize = 64;
 const VALUE_DEPTH_MAX: usize = 126;
 
 /// Checks attributes and returns them as the JSON text that commands carry.
-pub(crate) fn attributes<const BYTES_MAX: usize>(attributes: FreeObject<BYTES_MAX>) -> Result<String, Problem> {
+pub(crate) fn attributes<const BYTES_MAX: usize>(attributes: CanonicalObject<BYTES_MAX>) -> Result<String, Problem> {
     attributes_size(&attributes)?;
-    let text = free("attributes", attributes.0, ATTRIBUTES_DEPTH_MAX)?;
-    exact("attributes", text)
+    let text = json_text("attributes", attributes.0, ATTRIBUTES_DEPTH_MAX)?;
+    check_numbers("attributes", text)
 }
 
 /// Checks only the size of attributes, for routes where that error takes precedence over all others.
-pub(crate) fn attributes_size<const BYTES_MAX: usize>(attributes: &FreeObject<BYTES_MAX>) -> Result<(), Problem> {
+pub(crate) fn attributes_size<const BYTES_MAX: usize>(attributes: &CanonicalObject<BYTES_MAX>) -> Result<(), Problem> {
     match attributes.0.0 {
         Some(_) => Ok(()),
-        None => Err(Problem::too_large(format!("attributes may have at most {BYTES_MAX} bytes"))),
+        None => Err(Problem::too_large(format!(
+            "attributes may have at most {BYTES_MAX} bytes"
+        ))),
     }
 }
 
 /// Checks the data that a lock holder attaches, and returns it as JSON text.
 pub(crate) fn lock_data(data: LockData) -> Result<String, Problem> {
-    let text = free("data", data, ATTRIBUTES_DEPTH_MAX)?;
+    let text = json_text("data", data, ATTRIBUTES_DEPTH_MAX)?;
     fields::lock_data(&text).map_err(Problem::refused)?;
     Ok(text)
 }
 
 /// Like `lock_data`, for an election candidate. Unlike in lock data, numbers must be below 2^53.
 pub(crate) fn candidate_data(data: LockData) -> Result<String, Problem> {
-    exact("data", lock_data(data)?)
+    check_numbers("data", lock_data(data)?)
 }
 
 /// Checks a value of a user's stored data, and returns it as JSON text.
 pub(crate) fn user_value(value: StoredValue) -> Result<String, Problem> {
-    free("value", value, VALUE_DEPTH_MAX)
+    json_text("value", value, VALUE_DEPTH_MAX)
 }
 
 /// Checks a record's value, and returns it as JSON text.
 pub(crate) fn record_value(value: StoredValue) -> Result<String, Problem> {
-    exact("value", user_value(value)?)
+    check_numbers("value", user_value(value)?)
 }
 
-fn free<const BYTES_MAX: usize>(what: &str, value: FreeValue<BYTES_MAX>, depth_max: usize) -> Result<String, Problem> {
+fn json_text<const BYTES_MAX: usize>(
+    what: &str,
+    value: CanonicalValue<BYTES_MAX>,
+    depth_max: usize,
+) -> Result<String, Problem> {
     let too_large = || Problem::too_large(format!("{what} may have at most {BYTES_MAX} bytes"));
     let text = value.0.ok_or_else(too_large)?;
     if scan::depth(&text) > depth_max {
@@ -151,7 +155,7 @@ fn free<const BYTES_MAX: usize>(what: &str, value: FreeValue<BYTES_MAX>, depth_m
 }
 
 /// Checks that all numbers are below 2^53 in magnitude. Some languages cannot represent larger integers exactly.
-fn exact(what: &str, text: String) -> Result<String, Problem> {
+fn check_numbers(what: &str, text: String) -> Result<String, Problem> {
     const TWO_TO_53: f64 = 9_007_199_254_740_992.0;
     if scan::numbers(&text).any(|number| number.abs() >= TWO_TO_53) {
         let why = "numbers must be between -2^53 and 2^53, so that every language can represent them";

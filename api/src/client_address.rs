@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_that_the_proxy_did_not_write_gives_nobody_another_address() {
+    fn a_forged_second_header_cannot_spoof_the_address() {
         let both = |other| [(X_FORWARDED_FOR, "192.0.2.1"), (FORWARDED, other)];
         assert_eq!(client("10.0.0.1", &both("for=192.0.2.1")), "192.0.2.1");
         assert_eq!(client("10.0.0.1", &both("for=203.0.113.9")), "10.0.0.1");

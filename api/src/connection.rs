@@ -31,7 +31,7 @@ pub(crate) struct Activity {
     /// Held for a few instructions, never across an await.
     state: Mutex<State>,
     /// Notified when the last active request ends.
-    rests: Notify,
+    became_idle: Notify,
 }
 
 #[derive(Debug)]
@@ -49,7 +49,7 @@ struct State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Protocol {
     /// Not known yet: nothing, or only a part of the preface, has arrived.
-    Open,
+    Unknown,
     Http1,
     Http2,
 }
@@ -80,12 +80,12 @@ impl Activity {
             phase: Phase::Head,
             since: Instant::now(),
             preface_bytes: 0,
-            protocol: Protocol::Open,
+            protocol: Protocol::Unknown,
             idle_bytes: 0,
         };
         Arc::new(Self {
             state: Mutex::new(state),
-            rests: Notify::new(),
+            became_idle: Notify::new(),
         })
     }
 
@@ -95,14 +95,14 @@ impl Activity {
 
     fn received(&self, bytes: &[u8]) {
         let mut state = self.state();
-        if state.protocol == Protocol::Open {
+        if state.protocol == Protocol::Unknown {
             let rest = &HTTP2_PREFACE[state.preface_bytes..];
             let compared = rest.len().min(bytes.len());
             state.preface_bytes += compared;
             state.protocol = match rest[..compared] == bytes[..compared] {
                 false => Protocol::Http1,
                 true if compared == rest.len() => Protocol::Http2,
-                true => Protocol::Open,
+                true => Protocol::Unknown,
             };
         }
         if state.requests > 0 {
@@ -122,19 +122,19 @@ impl Activity {
 
     /// Marks a request as active once its head is complete. It stays active until the guard, which belongs in the
     /// response body, is dropped.
-    pub(crate) fn request(self: &Arc<Self>) -> AtWork {
+    pub(crate) fn request(self: &Arc<Self>) -> ActiveRequest {
         let mut state = self.state();
         state.requests += 1;
         state.idle_bytes = 0;
         drop(state);
-        AtWork {
+        ActiveRequest {
             activity: Arc::clone(self),
         }
     }
 
     /// Waits until the last active request ends. Returns immediately if that has happened since the previous call.
-    pub(crate) async fn rest(&self) {
-        self.rests.notified().await;
+    pub(crate) async fn wait_idle(&self) {
+        self.became_idle.notified().await;
     }
 
     /// Returns when and why to close this connection, or `None` while it has active requests.
@@ -150,18 +150,18 @@ impl Activity {
 }
 
 /// A guard that marks a request as active.
-pub(crate) struct AtWork {
+pub(crate) struct ActiveRequest {
     activity: Arc<Activity>,
 }
 
-impl Drop for AtWork {
+impl Drop for ActiveRequest {
     fn drop(&mut self) {
         let mut state = self.activity.state();
         state.requests -= 1;
         if state.requests == 0 {
             (state.phase, state.since) = (Phase::Idle, Instant::now());
             drop(state);
-            self.activity.rests.notify_one();
+            self.activity.became_idle.notify_one();
         }
     }
 }
@@ -169,7 +169,7 @@ impl Drop for AtWork {
 /// A response body that keeps its request active until it has been written.
 pub(crate) struct WatchedBody {
     pub(crate) body: Body,
-    pub(crate) _at_work: AtWork,
+    pub(crate) _active: ActiveRequest,
 }
 
 impl HttpBody for WatchedBody {
@@ -190,21 +190,21 @@ impl HttpBody for WatchedBody {
 }
 
 /// A connection that reports the bytes read from it, after decryption, to its `Activity`.
-pub(crate) struct Heard<S> {
-    line: S,
+pub(crate) struct WatchedStream<S> {
+    inner: S,
     activity: Arc<Activity>,
 }
 
-impl<S> Heard<S> {
+impl<S> WatchedStream<S> {
     pub(crate) fn new(line: S, activity: Arc<Activity>) -> Self {
-        Self { line, activity }
+        Self { inner: line, activity }
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Heard<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
-        ready!(Pin::new(&mut self.line).poll_read(cx, buf))?;
+        ready!(Pin::new(&mut self.inner).poll_read(cx, buf))?;
         let received = &buf.filled()[before..];
         if !received.is_empty() {
             self.activity.received(received);
@@ -216,9 +216,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for Heard<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Heard<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.line).poll_write(cx, buf)
+        Pin::new(&mut self.inner).poll_write(cx, buf)
     }
 
     fn poll_write_vectored(
@@ -226,19 +226,19 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Heard<S> {
         cx: &mut Context<'_>,
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.line).poll_write_vectored(cx, bufs)
+        Pin::new(&mut self.inner).poll_write_vectored(cx, bufs)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.line.is_write_vectored()
+        self.inner.is_write_vectored()
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.line).poll_flush(cx)
+        Pin::new(&mut self.inner).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.line).poll_shutdown(cx)
+        Pin::new(&mut self.inner).poll_shutdown(cx)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::app::App;
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM};
 
 /// How long a browser may cache a preflight response. This is Chromium's maximum.
-const REMEMBERED: Duration = Duration::from_secs(7200);
+const PREFLIGHT_MAX_AGE: Duration = Duration::from_secs(7200);
 
 /// The response headers that pages may read.
 const EXPOSED: [HeaderName; 16] = [
@@ -50,7 +50,7 @@ pub(crate) fn layer(app: &Arc<App>) -> Option<CorsLayer> {
         let is_node = || {
             let nodes = replica.client_urls();
             let mut origins = nodes.iter().filter_map(|url| origin_of(url).ok());
-            origins.any(|origin| by_number(&origin) == by_number(asks))
+            origins.any(|origin| normalize_localhost(&origin) == normalize_localhost(asks))
         };
         given.contains(asks) || is_node()
     };
@@ -60,12 +60,12 @@ pub(crate) fn layer(app: &Arc<App>) -> Option<CorsLayer> {
         .allow_methods(methods)
         .allow_headers(AllowHeaders::mirror_request())
         .expose_headers(EXPOSED)
-        .max_age(REMEMBERED);
+        .max_age(PREFLIGHT_MAX_AGE);
     Some(layer)
 }
 
 /// Treats `localhost` as 127.0.0.1, because people type the name while nodes advertise the address.
-fn by_number(origin: &str) -> String {
+fn normalize_localhost(origin: &str) -> String {
     origin.replacen("//localhost:", "//127.0.0.1:", 1)
 }
 

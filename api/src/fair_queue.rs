@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::oneshot;
 
-type Waiter<K> = oneshot::Sender<Turn<K>>;
+type Waiter<K> = oneshot::Sender<FairPermit<K>>;
 
 pub(crate) struct FairQueue<K> {
     waiting_max: usize,
@@ -22,12 +22,12 @@ struct State<K> {
 }
 
 struct Line<K> {
-    of: K,
+    key: K,
     waiters: VecDeque<Waiter<K>>,
 }
 
 /// A permit, held for the duration of the work. Dropping it passes it to the next waiter.
-pub(crate) struct Turn<K>(Arc<FairQueue<K>>);
+pub(crate) struct FairPermit<K>(Arc<FairQueue<K>>);
 
 impl<K: Eq> FairQueue<K> {
     /// Creates a queue with `at_once` permits and at most `waiting_max` waiters. When it is full, the last waiter of
@@ -43,7 +43,7 @@ impl<K: Eq> FairQueue<K> {
     }
 
     /// Waits for a permit. Returns `None` if the queue is full. Dropping the future leaves the queue.
-    pub(crate) async fn turn(self: &Arc<Self>, of: K) -> Option<Turn<K>> {
+    pub(crate) async fn acquire(self: &Arc<Self>, of: K) -> Option<FairPermit<K>> {
         let (waiter, turn) = oneshot::channel();
         self.join(of, waiter);
         turn.await.ok()
@@ -55,17 +55,17 @@ impl<K: Eq> FairQueue<K> {
         if state.free > 0 {
             state.free -= 1;
             drop(state);
-            drop(waiter.send(Turn(Arc::clone(self))));
+            drop(waiter.send(FairPermit(Arc::clone(self))));
             return;
         }
-        state.forget_the_gone();
-        if state.waiting() >= self.waiting_max && !state.make_room_for(&of) {
+        state.remove_cancelled();
+        if state.waiting() >= self.waiting_max && !state.evict_for(&of) {
             return;
         }
-        match state.lines.iter_mut().find(|line| line.of == of) {
+        match state.lines.iter_mut().find(|line| line.key == of) {
             Some(line) => line.waiters.push_back(waiter),
             None => state.lines.push_back(Line {
-                of,
+                key: of,
                 waiters: VecDeque::from([waiter]),
             }),
         }
@@ -83,7 +83,7 @@ impl<K> State<K> {
         self.lines.iter().map(|line| line.waiters.len()).sum()
     }
 
-    fn forget_the_gone(&mut self) {
+    fn remove_cancelled(&mut self) {
         self.lines.retain_mut(|line| {
             line.waiters.retain(|waiter| !waiter.is_closed());
             !line.waiters.is_empty()
@@ -101,8 +101,8 @@ impl<K> State<K> {
 }
 
 impl<K: Eq> State<K> {
-    fn make_room_for(&mut self, newcomer: &K) -> bool {
-        let own = self.lines.iter().find(|line| line.of == *newcomer);
+    fn evict_for(&mut self, newcomer: &K) -> bool {
+        let own = self.lines.iter().find(|line| line.key == *newcomer);
         let own = own.map_or(0, |line| line.waiters.len());
         let longest = self.lines.iter_mut().max_by_key(|line| line.waiters.len());
         longest
@@ -112,7 +112,7 @@ impl<K: Eq> State<K> {
     }
 }
 
-impl<K> Drop for Turn<K> {
+impl<K> Drop for FairPermit<K> {
     fn drop(&mut self) {
         let next = {
             let mut state = self.0.state();
@@ -124,7 +124,7 @@ impl<K> Drop for Turn<K> {
         };
         if let Some(waiter) = next {
             // If the waiter is gone, `send` returns the permit, and dropping it passes it to the next waiter.
-            drop(waiter.send(Turn(Arc::clone(&self.0))));
+            drop(waiter.send(FairPermit(Arc::clone(&self.0))));
         }
     }
 }
@@ -133,7 +133,7 @@ impl<K> Drop for Turn<K> {
 mod tests {
     use super::*;
 
-    type Ticket = oneshot::Receiver<Turn<&'static str>>;
+    type Ticket = oneshot::Receiver<FairPermit<&'static str>>;
 
     fn join(queue: &Arc<FairQueue<&'static str>>, of: &'static str) -> Ticket {
         let (waiter, ticket) = oneshot::channel();
@@ -186,11 +186,14 @@ mod tests {
         let mut ann = join(&queue, "home");
         assert!(!is_refused(&mut ann));
         assert_eq!(flood.each_mut().map(is_refused), [false, false, true, true]);
-        assert!(is_refused(&mut join(&queue, "home")), "its line would become the longest");
+        assert!(
+            is_refused(&mut join(&queue, "home")),
+            "its line would become the longest"
+        );
     }
 
     #[test]
-    fn who_has_gone_takes_no_turn_and_no_room() {
+    fn a_cancelled_waiter_takes_no_permit_and_no_slot() {
         let queue = FairQueue::new(1, 2);
         let first = join(&queue, "a");
         drop([join(&queue, "a"), join(&queue, "b")]);

@@ -19,22 +19,22 @@ use http::request::Parts;
 use http::{HeaderMap, Request, StatusCode, Version};
 use hyper::body::Body as _;
 
-use attended::Attended;
-pub(crate) use noted::Noted;
+use attended::RequestMeta;
+pub(crate) use noted::AccessLog;
 pub(crate) use user_rate::{check as check_rate, check_more as check_rate_of_more};
 
 use crate::app::App;
 use crate::body::{self, Received, Streamed};
 use crate::budget::LARGE_BYTES;
-use crate::long_work::{self, HUGE_BYTES, Long};
-use crate::operation::{BodyRule, Operation, Rule};
+use crate::long_work::{self, HUGE_BYTES, Offload};
+use crate::operation::{BodyKind, Operation, RouteKind};
 use crate::places::Class;
 use crate::problem::{Kind, Problem};
 use crate::request::Call;
 use crate::{answer, bus, sign_in, socket};
 
 /// Handles one request, from its headers to its response.
-pub(crate) async fn enter<F, Fut>(
+pub(crate) async fn handle<F, Fut>(
     app: Arc<App>,
     operation: Arc<Operation>,
     handler: F,
@@ -48,14 +48,14 @@ where
     let (route, rule) = (operation.path, operation.rule);
     let (mut parts, mut body) = request.into_parts();
     if route == socket::ROUTE {
-        socket::reveal_token(&mut parts.headers);
+        socket::copy_subprotocol_token(&mut parts.headers);
     }
     let withdrawn = match rule {
-        Rule::Read => crate::revocation::withdrawn(&app, &parts.headers),
+        RouteKind::Read => crate::revocation::root_token_revoked(&app, &parts.headers),
         _ => None,
     };
-    let rate = user_rate::of(&app, &parts, route, rule).await;
-    let mut attended = Attended::of(&parts, route, rule, rate);
+    let rate = user_rate::verdict(&app, &parts, route, rule).await;
+    let mut attended = RequestMeta::of(&parts, route, rule, rate);
     let request_id = attended.request_id();
     let answered = AssertUnwindSafe(admit(&app, operation, &attended, parts, &mut body, handler))
         .catch_unwind()
@@ -64,18 +64,18 @@ where
         Ok(Ok(response)) => response,
         Ok(Err(problem)) => {
             match rule {
-                Rule::Write(BodyRule::Streamed) => body::drain_aside(body, attended.expects_continue),
+                RouteKind::Write(BodyKind::Streamed) => body::drain_in_background(body, attended.expects_continue),
                 _ => body::drain(body, attended.declared_bytes, attended.expects_continue).await,
             }
             problem.into_response(&request_id)
         }
         Err(_panic) => {
             // The panic hook has already reported the panic and its location.
-            let is_write = matches!(rule, Rule::Write(_));
+            let is_write = matches!(rule, RouteKind::Write(_));
             Problem::internal("the request failed because of a bug in this node", is_write).into_response(&request_id)
         }
     };
-    let counted = counted(&app, &attended, response).await;
+    let counted = count_response(&app, &attended, response).await;
     let mut response = counted.unwrap_or_else(|problem| problem.into_response(&request_id));
     if response.status() == StatusCode::UNAUTHORIZED && attended.has_token {
         // RFC 6750, section 3.1.
@@ -84,16 +84,16 @@ where
     }
     // A transaction takes several rate-limit tokens, so its handler supplies a newer verdict.
     attended.rate = response.extensions_mut().remove().or(attended.rate);
-    attended.finish(&app, response.headers_mut());
+    attended.add_common_headers(&app, response.headers_mut());
     attended.record(&app, response.status().as_u16(), started.elapsed());
-    crate::revocation::until(withdrawn, response)
+    crate::revocation::close_stream_on(withdrawn, response)
 }
 
 /// Reads the request's body, acquires a permit and calls the handler.
 async fn admit<F, Fut>(
     app: &Arc<App>,
     operation: Arc<Operation>,
-    attended: &Attended,
+    attended: &RequestMeta,
     mut parts: Parts,
     body: &mut Body,
     handler: F,
@@ -105,20 +105,20 @@ where
     // Check the limits before doing any work.
     attended
         .rate
-        .map_or(Ok(()), |verdict| user_rate::keep_to(app, verdict))?;
+        .map_or(Ok(()), |verdict| user_rate::enforce(app, verdict))?;
     let class = Class::of(attended.route, attended.rule);
-    class.map_or(Ok(()), |class| app.places.look(class))?;
+    class.map_or(Ok(()), |class| app.concurrency.check_capacity(class))?;
     let mut lent = None;
     let Received { bytes, share: _share } = match attended.rule {
-        Rule::Probe => Received::default(),
-        Rule::Read => {
+        RouteKind::Probe => Received::default(),
+        RouteKind::Read => {
             if parts.version == Version::HTTP_2 {
                 // A read ignores its body, and the bytes received would otherwise stay in memory until the response.
                 *body = Body::empty();
             }
             Received::default()
         }
-        Rule::Write(BodyRule::Streamed) => {
+        RouteKind::Write(BodyKind::Streamed) => {
             let body = Arc::new(tokio::sync::Mutex::new(std::mem::take(body)));
             lent = Some(Arc::clone(&body));
             parts.extensions.insert(Streamed {
@@ -127,32 +127,32 @@ where
             });
             Received::default()
         }
-        Rule::Write(rule) => {
+        RouteKind::Write(rule) => {
             media_type::check(&parts.headers, rule, body.is_end_stream())?;
             body::read(body, attended.declared_bytes, app, &parts).await?
         }
     };
     // Take the permit only after reading, so that slow bodies cannot lock out complete requests.
     let place = match class {
-        Some(class) => Some(app.place(class, &parts.headers).await?),
+        Some(class) => Some(app.acquire_permit(class, &parts.headers).await?),
         None => None,
     };
-    let long = Arc::new(Long::new(bytes.len() > LARGE_BYTES));
+    let long = Arc::new(Offload::new(bytes.len() > LARGE_BYTES));
     let call = Call {
         app: Arc::clone(app),
         operation,
         parts,
         body: bytes,
         request_id: attended.request_id(),
-        place: Mutex::new(place),
-        long: Arc::clone(&long),
+        permit: Mutex::new(place),
+        offload: Arc::clone(&long),
         step: None,
     };
     let mut turn = None;
     if call.body.len() > LARGE_BYTES {
-        refuse_stranger(&call).await?;
+        authenticate_before_parsing(&call).await?;
         let timeout = call.timeout().unwrap_or(app.limits.request_timeout);
-        turn = app.turns.take(call.body.len(), timeout).await?;
+        turn = app.long_work.acquire_for_body(call.body.len(), timeout).await?;
     }
     let answered = long_work::run(pin!(handler(call)), &long, turn).await;
     if let Some(rest) = lent.and_then(Arc::into_inner) {
@@ -162,26 +162,26 @@ where
 }
 
 /// Authenticates the caller of a huge body before parsing it. For other bodies, the API reports a 400 before a 401.
-async fn refuse_stranger(call: &Call) -> Result<(), Problem> {
+async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
     let (route, headers) = (call.operation.path, &call.parts.headers);
-    let needs_no_caller = sign_in::is_one(route, call.operation.rule)
+    let needs_no_caller = sign_in::is_sign_in(route, call.operation.rule)
         || route == bus::INCOMING_ROUTE
-        || sign_in::ACCOUNT_ROUTES.contains(&route) && call.app.accounts.is_sign_up(headers);
+        || sign_in::SIGN_UP_ROUTES.contains(&route) && call.app.accounts.is_sign_up(headers);
     if call.body.len() <= HUGE_BYTES || needs_no_caller {
         return Ok(());
     }
     let caller = call.app.accounts.caller(headers)??;
-    call.check_known(&caller, call.deadline()?).await
+    call.authenticate(&caller, call.deadline()?).await
 }
 
 /// Counts the response against the budget until it is written. For writes and errors, only large responses count; small
 /// ones are not worth refusing.
-async fn counted(app: &App, attended: &Attended, response: Response) -> Result<Response, Problem> {
+async fn count_response(app: &App, attended: &RequestMeta, response: Response) -> Result<Response, Problem> {
     let (bytes, is_success) = (answer::uncounted_bytes(&response), response.status().is_success());
     let is_large = bytes > LARGE_BYTES;
     let counts = match attended.rule {
-        Rule::Probe => false,
-        Rule::Read if is_success => bytes > 0,
+        RouteKind::Probe => false,
+        RouteKind::Read if is_success => bytes > 0,
         _ => is_large,
     };
     if !counts {
@@ -192,10 +192,10 @@ async fn counted(app: &App, attended: &Attended, response: Response) -> Result<R
     } else {
         HeaderMap::new()
     };
-    let held = answer::held(app, &credentials, response).await;
+    let held = answer::count_response(app, &credentials, response).await;
     held.map_err(|problem| match attended.rule {
         // A 429 would wrongly imply that nothing was written.
-        Rule::Write(_) if is_success => Problem::new(
+        RouteKind::Write(_) if is_success => Problem::new(
             Kind::CommitUnknown,
             "the write was applied, but this node holds too many unread responses to send this one",
         ),

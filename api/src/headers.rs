@@ -22,7 +22,9 @@ pub(crate) fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Op
     let mut values = headers.get_all(name).iter();
     let first = values.next();
     if values.next().is_some() {
-        return Err(Problem::bad_request(format!("the header {name} appears more than once")));
+        return Err(Problem::bad_request(format!(
+            "the header {name} appears more than once"
+        )));
     }
     Ok(first)
 }
@@ -138,7 +140,7 @@ fn if_lock(headers: &HeaderMap) -> Result<Option<IfLock>, Problem> {
 
 /// Validates the write-only headers on a read. The read ignores them, but a malformed one is still the caller's
 /// mistake.
-pub(crate) fn check_those_of_writes(headers: &HeaderMap) -> Result<(), Problem> {
+pub(crate) fn check_write_headers(headers: &HeaderMap) -> Result<(), Problem> {
     if_match(headers)?;
     if_lock(headers)?;
     idempotency_key(headers)?;
@@ -147,7 +149,7 @@ pub(crate) fn check_those_of_writes(headers: &HeaderMap) -> Result<(), Problem> 
 
 /// Validates the read-only headers on a write. The write ignores them, but a malformed one is still the caller's
 /// mistake.
-pub(crate) fn check_those_of_reads(headers: &HeaderMap) -> Result<(), Problem> {
+pub(crate) fn check_read_headers(headers: &HeaderMap) -> Result<(), Problem> {
     position(headers, &X_MIN_POSITION)?;
     Ok(())
 }

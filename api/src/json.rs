@@ -26,16 +26,17 @@ use serde::{Deserialize, Deserializer, Serialize};
 use self::bodies::Attributes;
 pub(crate) use self::writer::{Object, is_json};
 use crate::budget::LARGE_BYTES;
-use crate::problem::{Problem, cut};
+use crate::problem::{Problem, truncate_detail};
 
 /// Reads the whole body as one JSON object.
 pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     let text = std::str::from_utf8(body).map_err(|_| Problem::bad_request("the body is not UTF-8"))?;
-    object(text).map_err(|error| Problem::bad_request(cut(format_args!("failed to read the JSON body: {error}"))))
+    parse_object(text)
+        .map_err(|error| Problem::bad_request(truncate_detail(format_args!("failed to read the JSON body: {error}"))))
 }
 
 /// Parses `text` as one JSON object, which may borrow from it. The error never quotes a value from the text.
-pub(crate) fn object<'de, T: Deserialize<'de>>(text: &'de str) -> Result<T, String> {
+pub(crate) fn parse_object<'de, T: Deserialize<'de>>(text: &'de str) -> Result<T, String> {
     // Tracking the path of an error allocates for each key, so small texts are first parsed without it. For a large
     // text, that saving is not worth the risk of parsing twice.
     if text.len() <= LARGE_BYTES
@@ -94,7 +95,7 @@ pub(crate) struct UserPatch {
     pub(crate) attributes: Option<Option<Attributes>>,
     #[serde(deserialize_with = "nullable")]
     pub(crate) role: Option<Option<UserRole>>,
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "non_null")]
     #[schemars(with = "schema::Name")]
     pub(crate) user: Option<String>,
     #[serde(deserialize_with = "nullable")]
@@ -143,7 +144,7 @@ where
 }
 
 /// Deserializes an optional field and rejects null. An absent field is `None`, through `default`.
-pub(crate) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+pub(crate) fn non_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)
 }
 
@@ -222,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_merge_patch_tells_null_from_absent() {
+    fn a_merge_patch_distinguishes_null_from_absent() {
         let UserPatch {
             display_name,
             email,

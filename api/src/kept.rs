@@ -24,11 +24,11 @@ use crate::metrics::Metrics;
 
 /// The size limit of the cache for all rooms, including overhead: about 30,000 short messages. When the cache is full,
 /// messages that have not been read again are evicted.
-const KEPT_BYTES_MAX: usize = 16 << 20;
+const CACHE_BYTES_MAX: usize = 16 << 20;
 /// The number of shards. Rooms are spread over them, so that readers of different rooms rarely wait for each other.
 const SHARDS: usize = 8;
 /// The size limit of a shard, which is divided between messages and per-room entries.
-const SHARD_BYTES_MAX: usize = KEPT_BYTES_MAX / SHARDS;
+const SHARD_BYTES_MAX: usize = CACHE_BYTES_MAX / SHARDS;
 const ROOMS_BYTES_MAX: usize = SHARD_BYTES_MAX / 16;
 const MESSAGES_BYTES_MAX: usize = SHARD_BYTES_MAX - ROOMS_BYTES_MAX;
 /// Larger pages bypass the cache. Their readers scan a room once and would only evict messages that others read
@@ -47,92 +47,92 @@ const _: () = assert!(
     "a typical page must fit in a shard"
 );
 
-pub(crate) struct KeptMessages {
+pub(crate) struct MessageCache {
     /// Each lock is held while one page is copied in or out, and never while the state is read.
     shards: [Mutex<Shard>; SHARDS],
-    written: IntCounter,
+    encoded: IntCounter,
     reused: IntCounter,
     bytes: IntGauge,
 }
 
 struct Shard {
-    rooms: Cache<RoomId, Standing, Weigh>,
-    messages: Cache<(RoomId, u64), Kept, Weigh>,
-    /// The last generation number assigned to a [`Standing`].
-    numbers: u64,
+    rooms: Cache<RoomId, RoomValidity, ByteWeighter>,
+    messages: Cache<(RoomId, u64), CachedMessage, ByteWeighter>,
+    /// The last generation number assigned to a [`RoomValidity`].
+    last_generation: u64,
     /// The size of this shard as last reported to the metrics.
-    bytes_shown: u64,
+    bytes_reported: u64,
 }
 
 impl Default for Shard {
     fn default() -> Self {
         Self {
-            rooms: Cache::with_weighter(ROOMS_BYTES_MAX / OVERHEAD_BYTES, ROOMS_BYTES_MAX as u64, Weigh),
+            rooms: Cache::with_weighter(ROOMS_BYTES_MAX / OVERHEAD_BYTES, ROOMS_BYTES_MAX as u64, ByteWeighter),
             messages: Cache::with_weighter(
                 MESSAGES_BYTES_MAX / MESSAGE_BYTES_EXPECTED,
                 MESSAGES_BYTES_MAX as u64,
-                Weigh,
+                ByteWeighter,
             ),
-            numbers: 0,
-            bytes_shown: 0,
+            last_generation: 0,
+            bytes_reported: 0,
         }
     }
 }
 
 /// The validity of a room's cached messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Standing {
+struct RoomValidity {
     epoch: Epoch,
     /// The revision up to which no message in the room has been edited since this generation began.
     revision: Revision,
     /// The generation number. Cached messages with another number are invalid. Numbers are never reused.
-    number: u64,
+    generation: u64,
 }
 
-struct Kept {
-    number: u64,
+struct CachedMessage {
+    generation: u64,
     json: Box<[u8]>,
 }
 
 #[derive(Clone)]
-struct Weigh;
+struct ByteWeighter;
 
-impl Weighter<RoomId, Standing> for Weigh {
-    fn weight(&self, _room: &RoomId, _standing: &Standing) -> u64 {
+impl Weighter<RoomId, RoomValidity> for ByteWeighter {
+    fn weight(&self, _room: &RoomId, _standing: &RoomValidity) -> u64 {
         OVERHEAD_BYTES as u64
     }
 }
 
-impl Weighter<(RoomId, u64), Kept> for Weigh {
-    fn weight(&self, _message: &(RoomId, u64), kept: &Kept) -> u64 {
+impl Weighter<(RoomId, u64), CachedMessage> for ByteWeighter {
+    fn weight(&self, _message: &(RoomId, u64), kept: &CachedMessage) -> u64 {
         (kept.json.len() + OVERHEAD_BYTES) as u64
     }
 }
 
-impl KeptMessages {
+impl MessageCache {
     pub(crate) fn new(metrics: &Metrics) -> Self {
         Self {
             shards: Default::default(),
-            written: metrics.messages_written.clone(),
+            encoded: metrics.messages_encoded.clone(),
             reused: metrics.messages_reused.clone(),
-            bytes: metrics.messages_kept_bytes.clone(),
+            bytes: metrics.message_cache_bytes.clone(),
         }
     }
 
     /// Writes the page's messages, with commas between them.
     pub(crate) fn write(&self, page: &StoredPage<'_>, out: &mut Vec<u8>) -> Result<(), Fatal> {
         let number = match page.len() <= PAGE_MESSAGES_MAX {
-            true => self.standing(page)?,
+            true => self.generation_for(page)?,
             false => None,
         };
         let Range { start, end } = page.seqs();
         let next = number.map_or(start, |number| self.copy(page, number, out));
         self.reused.inc_by(next - start);
         if next < end {
-            self.written.inc_by(end - next);
+            self.encoded.inc_by(end - next);
             let spans = message::write_from(page, next, out)?;
             if let Some(number) = number {
-                self.keep(page.room(), number, next, out, &spans);
+                self.insert(page.room(), number, next, out, &spans);
             }
         }
         Ok(())
@@ -140,11 +140,11 @@ impl KeptMessages {
 
     /// Returns the generation number under which this page may read and fill the cache, or `None` if it must bypass the
     /// cache.
-    fn standing(&self, page: &StoredPage<'_>) -> Result<Option<u64>, Fatal> {
+    fn generation_for(&self, page: &StoredPage<'_>) -> Result<Option<u64>, Fatal> {
         let (room, (epoch, revision)) = (page.room(), page.state());
-        let known = self.shard(room).standing(room, epoch);
+        let known = self.shard(room).validity(room, epoch);
         let is_edited = match known {
-            Some(known) if known.revision == revision => return Ok(Some(known.number)),
+            Some(known) if known.revision == revision => return Ok(Some(known.generation)),
             // The page's state is older than the cache, because the reader was delayed or the state has been replaced.
             // Its messages may differ from the cached ones.
             Some(known) if known.revision > revision => return Ok(None),
@@ -152,22 +152,22 @@ impl KeptMessages {
             None => true,
         };
         let mut shard = self.shard(room);
-        let now = shard.standing(room, epoch);
+        let now = shard.validity(room, epoch);
         let number = match (known, now) {
             // The generation is unchanged, so other readers have not found an edit in the meantime either.
-            (Some(known), Some(now)) if !is_edited && known.number == now.number => now.number,
+            (Some(known), Some(now)) if !is_edited && known.generation == now.generation => now.generation,
             _ if is_edited && known == now => {
-                shard.numbers += 1;
-                shard.numbers
+                shard.last_generation += 1;
+                shard.last_generation
             }
             // Another reader has changed the entry in the meantime, possibly from a later state.
             _ => return Ok(None),
         };
         let revision = now.map_or(revision, |now| now.revision.max(revision));
-        let standing = Standing {
+        let standing = RoomValidity {
             epoch,
             revision,
-            number,
+            generation: number,
         };
         shard.rooms.insert(room, standing);
         Ok(Some(number))
@@ -179,8 +179,8 @@ impl KeptMessages {
         let Range { start, end } = page.seqs();
         for seq in start..end {
             let kept = shard.messages.get(&(page.room(), seq));
-            let fits = |kept: &Kept| out.len() + kept.json.len() <= COPIED_BYTES_MAX;
-            let Some(kept) = kept.filter(|kept| kept.number == number && fits(kept)) else {
+            let fits = |kept: &CachedMessage| out.len() + kept.json.len() <= COPIED_BYTES_MAX;
+            let Some(kept) = kept.filter(|kept| kept.generation == number && fits(kept)) else {
                 return seq;
             };
             match seq == start {
@@ -193,14 +193,20 @@ impl KeptMessages {
     }
 
     /// Caches the messages from `seq` on. `spans` are their byte ranges in `out`.
-    fn keep(&self, room: RoomId, number: u64, seq: u64, out: &[u8], spans: &[Range<usize>]) {
+    fn insert(&self, room: RoomId, number: u64, seq: u64, out: &[u8], spans: &[Range<usize>]) {
         let mut shard = self.shard(room);
         for (seq, span) in (seq..).zip(spans) {
             let json: Box<[u8]> = out[span.clone()].into();
-            shard.messages.insert((room, seq), Kept { number, json });
+            shard.messages.insert(
+                (room, seq),
+                CachedMessage {
+                    generation: number,
+                    json,
+                },
+            );
         }
-        let (bytes, shown) = (shard.messages.weight() + shard.rooms.weight(), shard.bytes_shown);
-        shard.bytes_shown = bytes;
+        let (bytes, shown) = (shard.messages.weight() + shard.rooms.weight(), shard.bytes_reported);
+        shard.bytes_reported = bytes;
         let signed = |bytes: u64| i64::try_from(bytes).expect("the cache size fits in an i64");
         self.bytes.add(signed(bytes) - signed(shown));
     }
@@ -212,7 +218,7 @@ impl KeptMessages {
 }
 
 impl Shard {
-    fn standing(&self, room: RoomId, epoch: Epoch) -> Option<Standing> {
+    fn validity(&self, room: RoomId, epoch: Epoch) -> Option<RoomValidity> {
         self.rooms
             .get(&room)
             .copied()

@@ -6,7 +6,7 @@ use http::HeaderMap;
 use quorate_state_machine::{Caller, Code, GetPosition, Me, UserRole, WhoAmI};
 
 use crate::app::App;
-use crate::asking::latest;
+use crate::asking::deadline_with_slack;
 use crate::budget::{LARGE_BYTES, Share};
 use crate::problem::Problem;
 use crate::rate_key::RateKey;
@@ -18,24 +18,29 @@ impl Call {
     ///
     /// A caller that this node knows is accepted without a quorum. An unknown caller is checked again with a
     /// linearizable read, because they may have just signed in on another node.
-    pub(crate) async fn check_known(&self, caller: &Caller, deadline: std::time::Instant) -> Result<(), Problem> {
-        if *caller == Caller::Root || self.is_known(caller, Level::Present, deadline).await? {
+    pub(crate) async fn authenticate(&self, caller: &Caller, deadline: std::time::Instant) -> Result<(), Problem> {
+        if *caller == Caller::Root || self.is_authenticated(caller, Level::Present, deadline).await? {
             return Ok(());
         }
-        match self.is_known(caller, Level::Linearizable, deadline).await? {
+        match self.is_authenticated(caller, Level::Linearizable, deadline).await? {
             true => Ok(()),
             false => Err(Problem::unauthenticated("there is no such user or session")),
         }
     }
 
-    async fn is_known(&self, caller: &Caller, level: Level, deadline: std::time::Instant) -> Result<bool, Problem> {
+    async fn is_authenticated(
+        &self,
+        caller: &Caller,
+        level: Level,
+        deadline: std::time::Instant,
+    ) -> Result<bool, Problem> {
         let options = ReadOptions {
             deadline,
             level,
             min_position: None,
         };
         let asked = self.app.replica.ask(caller.clone(), GetPosition, options);
-        let answered = tokio::time::timeout_at(latest(deadline), asked)
+        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
             .map_err(|error| Problem::from_replica(error, true, self.path_and_query()))?;
@@ -54,10 +59,10 @@ impl Call {
 pub(crate) async fn rate_key(app: &App, headers: &HeaderMap) -> Option<RateKey> {
     let user = match app.accounts.caller(headers) {
         Ok(Ok(Caller::Root)) => return None,
-        Ok(Ok(caller)) => user(app, caller).await,
+        Ok(Ok(caller)) => look_up_user(app, caller).await,
         Ok(Err(_)) | Err(_) => None,
     };
-    Some(user.map_or(RateKey::Nobody, |user| RateKey::User(user.id)))
+    Some(user.map_or(RateKey::Anonymous, |user| RateKey::User(user.id)))
 }
 
 /// Returns the key for the caller's share of the concurrency limits, or `None` if the caller has no such limit.
@@ -75,12 +80,12 @@ pub(crate) async fn limited_caller(app: &App, headers: &HeaderMap) -> Option<Rat
 pub(crate) async fn ordinary_caller(app: &App, headers: &HeaderMap) -> Option<RateKey> {
     let user = match app.accounts.caller(headers) {
         Ok(Ok(Caller::Root)) => return None,
-        Ok(Ok(caller)) => user(app, caller).await,
+        Ok(Ok(caller)) => look_up_user(app, caller).await,
         Ok(Err(_)) | Err(_) => None,
     };
     match user {
         Some(user) => (user.role == UserRole::User).then_some(RateKey::User(user.id)),
-        None => Some(RateKey::Nobody),
+        None => Some(RateKey::Anonymous),
     }
 }
 
@@ -93,7 +98,7 @@ pub(crate) async fn share_for(app: &App, headers: &HeaderMap, bytes: usize) -> S
     }
 }
 
-async fn user(app: &App, caller: Caller) -> Option<Me> {
+async fn look_up_user(app: &App, caller: Caller) -> Option<Me> {
     let options = ReadOptions {
         deadline: Instant::now() + app.limits.request_timeout,
         level: Level::Present,

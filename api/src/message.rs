@@ -11,13 +11,13 @@ use serde::Serialize;
 
 use crate::files;
 use crate::json::{Object, is_json};
-use crate::kept::KeptMessages;
+use crate::kept::MessageCache;
 use crate::time::Rfc3339;
 
 /// The maximum space reserved in advance for a page. With very long messages, the buffer grows again as needed.
-const PAGE_BYTES_AHEAD_MAX: usize = 64 << 10;
+const PAGE_RESERVE_BYTES_MAX: usize = 64 << 10;
 /// The initial size of a page's buffer: enough for the page's own fields and one short message.
-const PAGE_BYTES_LEAST: usize = 512;
+const PAGE_RESERVE_BYTES_MIN: usize = 512;
 
 /// Appends the message to `out` as a JSON object.
 pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
@@ -43,14 +43,14 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     out.extend_from_slice(b"{\"room\":");
     string(out, room);
     out.extend_from_slice(b",\"seq\":");
-    plain(out, &seq.0);
+    write_serialized(out, &seq.0);
     out.extend_from_slice(b",\"rev\":");
-    plain(out, &rev.0);
+    write_serialized(out, &rev.0);
     out.extend_from_slice(b",\"sender\":");
     string(out, sender);
     if let Some(sender_id) = sender_id {
         out.extend_from_slice(b",\"sender_id\":");
-        plain(out, &sender_id.0);
+        write_serialized(out, &sender_id.0);
     }
     out.extend_from_slice(b",\"sent_at\":");
     time(out, sent_at_ms);
@@ -66,23 +66,23 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     }
     if let Some(reply_to) = reply_to {
         out.extend_from_slice(b",\"reply_to\":");
-        plain(out, &reply_to.0);
+        write_serialized(out, &reply_to.0);
     }
     if let Some(thread) = thread {
         out.extend_from_slice(b",\"thread\":");
-        plain(out, &thread.0);
+        write_serialized(out, &thread.0);
     }
-    if let Some(mentions) = shown_mentions(mentions) {
+    if let Some(mentions) = render_mentions(mentions) {
         out.extend_from_slice(b",\"mentions\":");
-        plain(out, &mentions);
+        write_serialized(out, &mentions);
     }
     if !files.is_empty() {
         out.extend_from_slice(b",\"files\":");
-        plain(out, &files::of_message(files));
+        write_serialized(out, &files::of_message(files));
     }
     if count > 0 {
         out.extend_from_slice(b",\"count\":");
-        plain(out, &count);
+        write_serialized(out, &count);
     }
     if let Some(edited_at_ms) = edited_at_ms {
         out.extend_from_slice(b",\"edited_at\":");
@@ -128,23 +128,27 @@ pub(crate) fn write_from(page: &StoredPage<'_>, seq: u64, out: &mut Vec<u8>) -> 
 
 /// Reserves space for a page, assuming that all its messages are about `message_bytes` long.
 pub(crate) fn reserve(out: &mut Vec<u8>, message_bytes: usize, messages: usize) {
-    out.reserve((message_bytes * messages / 8 * 9).min(PAGE_BYTES_AHEAD_MAX));
+    out.reserve((message_bytes * messages / 8 * 9).min(PAGE_RESERVE_BYTES_MAX));
 }
 
 /// A function that writes one optional field of a message in a page, preceded by a comma.
-pub(crate) type Extra = fn(&StoredPage<'_>, Seq, &mut Vec<u8>) -> Result<(), Fatal>;
+pub(crate) type ExtraField = fn(&StoredPage<'_>, Seq, &mut Vec<u8>) -> Result<(), Fatal>;
 
 /// A page of history, which is encoded while it is read from the state.
 pub(crate) struct PageBody<'a> {
     out: Vec<u8>,
-    kept: &'a KeptMessages,
-    extras: Vec<Extra>,
+    cache: &'a MessageCache,
+    extras: Vec<ExtraField>,
 }
 
 impl<'a> PageBody<'a> {
-    pub(crate) fn new(kept: &'a KeptMessages, extras: Vec<Extra>) -> Self {
+    pub(crate) fn new(kept: &'a MessageCache, extras: Vec<ExtraField>) -> Self {
         let out = Vec::new();
-        Self { out, kept, extras }
+        Self {
+            out,
+            cache: kept,
+            extras,
+        }
     }
 
     pub(crate) fn into_bytes(self) -> Vec<u8> {
@@ -162,28 +166,28 @@ impl PageSink for PageBody<'_> {
         let out = &mut self.out;
         // A read that turns out to be large is restarted, so the buffer may hold an earlier attempt.
         out.clear();
-        out.reserve(PAGE_BYTES_LEAST);
+        out.reserve(PAGE_RESERVE_BYTES_MIN);
         out.extend_from_slice(b"{\"messages\":[");
         match self.extras.is_empty() {
-            true => self.kept.write(page, out)?,
-            false => write_with(page, &self.extras, out)?,
+            true => self.cache.write(page, out)?,
+            false => write_with_extras(page, &self.extras, out)?,
         }
         let ends = page.ends();
         out.extend_from_slice(b"],\"first_seq\":");
-        plain(out, &ends.first_seq.0);
+        write_serialized(out, &ends.first_seq.0);
         out.extend_from_slice(b",\"last_seq\":");
-        plain(out, &ends.last_seq.0);
+        write_serialized(out, &ends.last_seq.0);
         out.extend_from_slice(b",\"more_before\":");
-        plain(out, &ends.more_before);
+        write_serialized(out, &ends.more_before);
         out.extend_from_slice(b",\"more_after\":");
-        plain(out, &ends.more_after);
+        write_serialized(out, &ends.more_after);
         out.push(b'}');
         Ok(())
     }
 }
 
 /// Writes the page's messages with extra fields. This bypasses the cache, which does not hold those fields.
-fn write_with(page: &StoredPage<'_>, extras: &[Extra], out: &mut Vec<u8>) -> Result<(), Fatal> {
+fn write_with_extras(page: &StoredPage<'_>, extras: &[ExtraField], out: &mut Vec<u8>) -> Result<(), Fatal> {
     let Range { start, end } = page.seqs();
     for seq in start..end {
         if seq > start {
@@ -201,13 +205,13 @@ fn write_with(page: &StoredPage<'_>, extras: &[Extra], out: &mut Vec<u8>) -> Res
 
 fn time(out: &mut Vec<u8>, ms: u64) {
     out.push(b'"');
-    out.extend_from_slice(Rfc3339::of_ms(ms).as_bytes());
+    out.extend_from_slice(Rfc3339::from_ms(ms).as_bytes());
     out.push(b'"');
 }
 
 fn string(out: &mut Vec<u8>, text: &str) {
     if needs_escapes(text.as_bytes()) {
-        return plain(out, text);
+        return write_serialized(out, text);
     }
     out.push(b'"');
     out.extend_from_slice(text.as_bytes());
@@ -222,12 +226,12 @@ fn needs_escapes(bytes: &[u8]) -> bool {
     })
 }
 
-fn plain<T: Serialize + ?Sized>(out: &mut Vec<u8>, value: &T) {
+fn write_serialized<T: Serialize + ?Sized>(out: &mut Vec<u8>, value: &T) {
     serde_json::to_writer(out, value).expect("these values always serialize into memory");
 }
 
 /// Converts a message's stored mentions to their wire form.
-pub(crate) fn shown_mentions(text: Option<&str>) -> Option<wire::Mentions> {
+pub(crate) fn render_mentions(text: Option<&str>) -> Option<wire::Mentions> {
     match Mentions::of_text(text) {
         Mentions::Nobody => None,
         Mentions::Room => Some(wire::Mentions::Room),
@@ -237,7 +241,7 @@ pub(crate) fn shown_mentions(text: Option<&str>) -> Option<wire::Mentions> {
 
 /// Converts a message to its wire type, which tests use as the reference encoding.
 #[cfg(test)]
-pub(crate) fn on_the_wire(message: Message) -> wire::Message {
+pub(crate) fn to_wire(message: Message) -> wire::Message {
     use crate::time::format_ms;
 
     wire::Message {
@@ -252,7 +256,7 @@ pub(crate) fn on_the_wire(message: Message) -> wire::Message {
         client_id: message.client_id,
         reply_to: message.reply_to.map(|seq| seq.0),
         thread: message.thread.0.map(|seq| seq.0),
-        mentions: shown_mentions(message.mentions.0.as_deref()),
+        mentions: render_mentions(message.mentions.0.as_deref()),
         files: files::of_message(&message.files.0),
         count: message.count.0,
         edited_at: message.edited_at_ms.map(format_ms),
@@ -315,12 +319,12 @@ mod tests {
             full.kind.clone_from(&text);
             full.client_id = Some(text.clone());
             full.text = Some(text);
-            assert_eq!(written(&full), serde_json::to_string(&on_the_wire(full)).unwrap());
+            assert_eq!(written(&full), serde_json::to_string(&to_wire(full)).unwrap());
         }
     }
 
     #[test]
-    fn what_is_absent_is_left_out_and_the_rest_is_in_its_place() {
+    fn absent_fields_are_omitted_and_the_order_is_kept() {
         let full = Message {
             text: None,
             client_id: Some("c".to_owned()),
@@ -334,17 +338,14 @@ mod tests {
             count: Since(70),
             ..message()
         };
-        assert_eq!(
-            written(&full),
-            serde_json::to_string(&on_the_wire(full.clone())).unwrap()
-        );
+        assert_eq!(written(&full), serde_json::to_string(&to_wire(full.clone())).unwrap());
         for attributes in ["", "[]", "{"] {
             let broken = Message {
                 attributes: Some(attributes.to_owned()),
                 ..full.clone()
             };
             assert!(!written(&broken).contains("attributes"));
-            assert_eq!(written(&broken), serde_json::to_string(&on_the_wire(broken)).unwrap());
+            assert_eq!(written(&broken), serde_json::to_string(&to_wire(broken)).unwrap());
         }
         assert_eq!(
             written(&message()),

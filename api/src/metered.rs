@@ -6,7 +6,9 @@
 use std::cell::{Cell, RefCell};
 
 use quorate_state_machine::view::Visitor;
-use quorate_state_machine::{Answered, Ask, Caller, Fatal, Query, Question, SpaceId, UserRole, View, WhoAmI, query};
+use quorate_state_machine::{
+    AnyQuery, Caller, Fatal, Query, QueryResult, SpaceId, TypedQuery, UserRole, View, WhoAmI, query,
+};
 
 use crate::budget::{Budget, Share};
 use crate::problem::{Kind, Problem};
@@ -21,20 +23,20 @@ const COUNTED_BYTES_MAX: usize = 64 << 20;
 const COPIES: usize = 1;
 
 /// A query that is abandoned once it has read more than `bytes_max` bytes of rows. It is not charged to the budget.
-pub(crate) struct Limited<'a, Q: Ask> {
+pub(crate) struct Limited<'a, Q: TypedQuery> {
     query: &'a mut Query<Q>,
     bytes_max: usize,
-    outcome: Option<Result<Answered<Q::Answer>, TooLarge>>,
+    outcome: Option<Result<QueryResult<Q::Answer>, TooLarge>>,
 }
 
 pub(crate) struct TooLarge {
     /// `None` if the caller is root.
     pub(crate) caller: Option<RateKey>,
     /// Whether the caller is root, an admin or a service.
-    pub(crate) acts_for_many: bool,
+    pub(crate) is_privileged: bool,
 }
 
-impl<'a, Q: Ask> Limited<'a, Q> {
+impl<'a, Q: TypedQuery> Limited<'a, Q> {
     pub(crate) fn new(query: &'a mut Query<Q>, bytes_max: usize) -> Self {
         Self {
             query,
@@ -43,19 +45,23 @@ impl<'a, Q: Ask> Limited<'a, Q> {
         }
     }
 
-    pub(crate) fn into_outcome(self) -> Result<Answered<Q::Answer>, TooLarge> {
-        self.outcome
-            .expect("the replica has run the query if it returned Ok")
+    pub(crate) fn into_outcome(self) -> Result<QueryResult<Q::Answer>, TooLarge> {
+        self.outcome.expect("the replica has run the query if it returned Ok")
     }
 }
 
-impl<Q: Ask> Question for Limited<'_, Q> {
+impl<Q: TypedQuery> AnyQuery for Limited<'_, Q> {
     fn may_take_long(&self) -> bool {
         self.query.question.may_take_long()
     }
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
-        let refuse = |_| Err(Problem::new(Kind::Overloaded, "the query is large and will be run again"));
+        let refuse = |_| {
+            Err(Problem::new(
+                Kind::Overloaded,
+                "the query is large and will be run again",
+            ))
+        };
         let meter = Meter::new(view, self.bytes_max, &refuse);
         let answered = query(&meter, self.query);
         self.outcome = Some(match meter.refused.take() {
@@ -67,7 +73,7 @@ impl<Q: Ask> Question for Limited<'_, Q> {
 }
 
 /// A large query. The replica runs it on a blocking thread.
-pub(crate) struct Metered<'a, Q: Ask> {
+pub(crate) struct Metered<'a, Q: TypedQuery> {
     query: Query<Q>,
     /// `None` if the caller is root.
     caller: Option<RateKey>,
@@ -76,9 +82,9 @@ pub(crate) struct Metered<'a, Q: Ask> {
 }
 
 /// The result of a large query, with its share of the budget if it read more than `STEP_BYTES`.
-pub(crate) type Outcome<A> = Result<(Answered<A>, Option<Share>), Problem>;
+pub(crate) type Outcome<A> = Result<(QueryResult<A>, Option<Share>), Problem>;
 
-impl<'a, Q: Ask> Metered<'a, Q> {
+impl<'a, Q: TypedQuery> Metered<'a, Q> {
     pub(crate) fn new(query: Query<Q>, caller: Option<RateKey>, budget: &'a Budget) -> Self {
         Self {
             query,
@@ -89,11 +95,10 @@ impl<'a, Q: Ask> Metered<'a, Q> {
     }
 
     pub(crate) fn into_outcome(self) -> Outcome<Q::Answer> {
-        self.outcome
-            .expect("the replica has run the query if it returned Ok")
+        self.outcome.expect("the replica has run the query if it returned Ok")
     }
 
-    fn ask_counting(&mut self, view: &dyn View) -> Result<Outcome<Q::Answer>, Fatal> {
+    fn run_metered(&mut self, view: &dyn View) -> Result<Outcome<Q::Answer>, Fatal> {
         let (budget, caller) = (self.budget, self.caller.clone());
         let share = RefCell::new(None);
         let count = |bytes: usize| {
@@ -110,13 +115,13 @@ impl<'a, Q: Ask> Metered<'a, Q> {
     }
 }
 
-impl<Q: Ask> Question for Metered<'_, Q> {
+impl<Q: TypedQuery> AnyQuery for Metered<'_, Q> {
     fn may_take_long(&self) -> bool {
         true
     }
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
-        self.outcome = Some(self.ask_counting(view)?);
+        self.outcome = Some(self.run_metered(view)?);
         Ok(())
     }
 }
@@ -124,7 +129,10 @@ impl<Q: Ask> Question for Metered<'_, Q> {
 fn too_large(view: &dyn View, caller: &Caller) -> Result<TooLarge, Fatal> {
     if *caller == Caller::Root {
         let (caller, acts_for_many) = (None, true);
-        return Ok(TooLarge { caller, acts_for_many });
+        return Ok(TooLarge {
+            caller,
+            is_privileged: acts_for_many,
+        });
     }
     let mut who = Query {
         space: SpaceId::MAIN,
@@ -133,8 +141,8 @@ fn too_large(view: &dyn View, caller: &Caller) -> Result<TooLarge, Fatal> {
     };
     let who = query(view, &mut who)?.answer;
     Ok(TooLarge {
-        acts_for_many: who.as_ref().is_ok_and(|who| who.role != UserRole::User),
-        caller: Some(who.map_or(RateKey::Nobody, |who| RateKey::User(who.id))),
+        is_privileged: who.as_ref().is_ok_and(|who| who.role != UserRole::User),
+        caller: Some(who.map_or(RateKey::Anonymous, |who| RateKey::User(who.id))),
     })
 }
 

@@ -25,10 +25,10 @@ pub(crate) struct Metrics {
     /// Bytes of encoded events that are buffered for all readers of a room.
     pub(crate) tail_bytes: IntGauge,
     /// Messages that were encoded for a page because they did not come from the cache.
-    pub(crate) messages_written: IntCounter,
+    pub(crate) messages_encoded: IntCounter,
     pub(crate) messages_reused: IntCounter,
     /// Bytes in the message cache.
-    pub(crate) messages_kept_bytes: IntGauge,
+    pub(crate) message_cache_bytes: IntGauge,
 }
 
 /// Latency buckets in seconds. A write takes an fsync (about 1 ms) and a round trip. A time-out can take up to 60 s.
@@ -102,7 +102,7 @@ impl Metrics {
                 "quorate_http_stream_tail_bytes",
                 "Bytes of encoded events buffered for the subscribers of rooms.",
             ),
-            messages_written: counter(
+            messages_encoded: counter(
                 "quorate_http_page_messages_written_total",
                 "Messages in history pages that were read from the state and encoded.",
             ),
@@ -110,10 +110,7 @@ impl Metrics {
                 "quorate_http_page_messages_reused_total",
                 "Messages in history pages that were served from the message cache.",
             ),
-            messages_kept_bytes: gauge(
-                "quorate_http_page_kept_bytes",
-                "Bytes in the message cache.",
-            ),
+            message_cache_bytes: gauge("quorate_http_page_kept_bytes", "Bytes in the message cache."),
             registry,
         };
         let collectors: [Box<dyn prometheus::core::Collector>; 14] = [
@@ -128,9 +125,9 @@ impl Metrics {
             Box::new(metrics.events_encoded.clone()),
             Box::new(metrics.events_delivered.clone()),
             Box::new(metrics.tail_bytes.clone()),
-            Box::new(metrics.messages_written.clone()),
+            Box::new(metrics.messages_encoded.clone()),
             Box::new(metrics.messages_reused.clone()),
-            Box::new(metrics.messages_kept_bytes.clone()),
+            Box::new(metrics.message_cache_bytes.clone()),
         ];
         for collector in collectors {
             metrics
@@ -141,7 +138,7 @@ impl Metrics {
         metrics
     }
 
-    pub(crate) fn answered(&self, route: &str, method: &str, status: u16, took: Duration) {
+    pub(crate) fn record_response(&self, route: &str, method: &str, status: u16, took: Duration) {
         let mut digits = [0; 3];
         let status = three_digits(status, &mut digits);
         self.requests.with_label_values(&[route, method, status]).inc();
@@ -169,16 +166,16 @@ fn three_digits(status: u16, digits: &mut [u8; 3]) -> &str {
 }
 
 /// A guard that increments a gauge when it is created and decrements it when it is dropped.
-pub(crate) struct Gauged(IntGauge);
+pub(crate) struct GaugeGuard(IntGauge);
 
-impl Gauged {
+impl GaugeGuard {
     pub(crate) fn new(gauge: &IntGauge) -> Self {
         gauge.inc();
         Self(gauge.clone())
     }
 }
 
-impl Drop for Gauged {
+impl Drop for GaugeGuard {
     fn drop(&mut self) {
         self.0.dec();
     }

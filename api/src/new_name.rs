@@ -4,9 +4,9 @@
 //! Existing users and rooms keep their names, so the state machine's rules are more permissive. Lock names are not
 //! checked: an unused lock is deleted after a while, so a new lock name cannot be distinguished from an old one.
 
-use quorate_state_machine::{Ask, Caller, Code};
+use quorate_state_machine::{Caller, Code, TypedQuery};
 
-use crate::asking::latest;
+use crate::asking::deadline_with_slack;
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, ReplicaError};
 use crate::request::{Call, WriteIntent};
@@ -27,7 +27,7 @@ pub fn refusal(name: &str) -> Option<String> {
 impl Call {
     /// Refuses an unsuitable name in the field `what`, unless the query `existing` finds that the name is already in
     /// use. Earlier releases allowed such names.
-    pub(crate) async fn new_name<Q: Ask>(
+    pub(crate) async fn check_new_name<Q: TypedQuery>(
         &self,
         intent: &WriteIntent,
         what: &str,
@@ -43,7 +43,7 @@ impl Call {
         let Ok(caller) = intent.caller() else {
             return Err(refused);
         };
-        if let Err(problem) = self.check_known(&caller, deadline).await {
+        if let Err(problem) = self.authenticate(&caller, deadline).await {
             return Err(if problem.is_unauthenticated() { refused } else { problem });
         }
         let options = ReadOptions {
@@ -51,10 +51,13 @@ impl Call {
             level: Level::Linearizable,
             min_position: None,
         };
-        let answered = tokio::time::timeout_at(latest(deadline), self.app.replica.ask(Caller::Root, existing, options))
-            .await
-            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
-            .map_err(|error| Problem::from_replica(error, true, self.path_and_query()))?;
+        let answered = tokio::time::timeout_at(
+            deadline_with_slack(deadline),
+            self.app.replica.ask(Caller::Root, existing, options),
+        )
+        .await
+        .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
+        .map_err(|error| Problem::from_replica(error, true, self.path_and_query()))?;
         match answered.answer {
             Err(rejection) if rejection.code == Code::NotFound => Err(refused),
             _ => Ok(()),

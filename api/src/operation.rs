@@ -20,16 +20,16 @@ use crate::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 
 /// How the middleware treats a route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rule {
+pub(crate) enum RouteKind {
     /// Health checks, metrics and unmatched paths. These are served even when the node is overloaded.
     Probe,
     Read,
-    Write(BodyRule),
+    Write(BodyKind),
 }
 
 /// Which body a write takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BodyRule {
+pub(crate) enum BodyKind {
     /// No body is expected. If one is sent, it is read for the idempotency fingerprint and otherwise ignored.
     Unused,
     Json,
@@ -46,23 +46,23 @@ pub(crate) struct Operation {
     pub(crate) method: Method,
     /// The path pattern, for example `/v1/rooms/{room}`.
     pub(crate) path: &'static str,
-    pub(crate) rule: Rule,
+    pub(crate) rule: RouteKind,
     /// The `operationId`, which generated clients use as the method name.
     pub(crate) id: String,
     /// The section of the OpenAPI document. The route table sets it.
     pub(crate) tag: &'static str,
     pub(crate) summary: &'static str,
-    pub(crate) about: &'static str,
+    pub(crate) description: &'static str,
     /// Descriptions of the path parameters that have no default description.
-    pub(crate) segments: Vec<Segment>,
+    pub(crate) segments: Vec<PathParameter>,
     /// The accepted query parameters. Any other one is refused with 400.
     pub(crate) query: Vec<Parameter>,
     pub(crate) headers: Vec<HeaderName>,
     pub(crate) body: Option<SchemaOf>,
-    pub(crate) answers: Vec<Answer>,
+    pub(crate) responses: Vec<ResponseSpec>,
     pub(crate) errors: Vec<Kind>,
     /// Whether the operation can be a step of a transaction.
-    pub(crate) is_step: bool,
+    pub(crate) allowed_in_transactions: bool,
 }
 
 /// A query parameter.
@@ -72,11 +72,11 @@ pub(crate) struct Parameter {
     pub(crate) about: &'static str,
     /// A function that returns the parameter's JSON Schema.
     pub(crate) schema: fn() -> Value,
-    pub(crate) need: Need,
+    pub(crate) occurrence: Occurrence,
 }
 
 #[derive(Clone, Copy)]
-pub(crate) enum Need {
+pub(crate) enum Occurrence {
     Optional,
     Required,
     /// The parameter may be given without a value.
@@ -91,7 +91,7 @@ impl Parameter {
             name,
             about,
             schema,
-            need: Need::Optional,
+            occurrence: Occurrence::Optional,
         }
     }
 
@@ -100,7 +100,7 @@ impl Parameter {
             name,
             about,
             schema,
-            need: Need::Required,
+            occurrence: Occurrence::Required,
         }
     }
 
@@ -109,14 +109,14 @@ impl Parameter {
             name,
             about,
             schema,
-            need: Need::Repeated,
+            occurrence: Occurrence::Repeated,
         }
     }
 }
 
 /// A path parameter.
 #[derive(Clone, Copy)]
-pub(crate) struct Segment {
+pub(crate) struct PathParameter {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
     pub(crate) schema: SchemaOf,
@@ -166,7 +166,7 @@ pub(crate) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
 /// A successful response.
 #[derive(Clone)]
-pub(crate) struct Answer {
+pub(crate) struct ResponseSpec {
     pub(crate) status: u16,
     pub(crate) content: Content,
     pub(crate) headers: Vec<HeaderName>,
@@ -196,10 +196,10 @@ fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
 }
 
 /// Errors that any route can return.
-const ALWAYS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
+const COMMON_ERRORS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
 
 /// Errors of any route that needs a concurrency permit and access to the state.
-const WORK: [Kind; 6] = [
+const ADMISSION_ERRORS: [Kind; 6] = [
     Kind::Refused(Code::Unauthenticated),
     Kind::Refused(Code::RateLimited),
     Kind::Overloaded,
@@ -209,7 +209,7 @@ const WORK: [Kind; 6] = [
 ];
 
 /// Errors of any route that writes to the Raft log.
-const LOG: [Kind; 7] = [
+const WRITE_ERRORS: [Kind; 7] = [
     Kind::BodyTimeout,
     Kind::TooLarge,
     Kind::Refused(Code::IdempotencyMismatch),
@@ -222,15 +222,17 @@ const LOG: [Kind; 7] = [
 impl Operation {
     /// Declares a `GET` that reads at the consistency level that the caller requests.
     pub(crate) fn read(path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::new(Method::GET, path, Rule::Read, id, summary);
+        let mut this = Self::new(Method::GET, path, RouteKind::Read, id, summary);
         this.query.push(LEVEL);
         this.headers.extend([X_USER, REQUEST_TIMEOUT_MS, X_MIN_POSITION]);
-        this.errors(&WORK).errors(&[Code::PositionExpired]).of_path()
+        this.errors(&ADMISSION_ERRORS)
+            .errors(&[Code::PositionExpired])
+            .with_path_errors()
     }
 
     /// Declares a write. It takes no body unless [`Self::json`] or a similar method adds one.
     pub(crate) fn write(method: Method, path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::new(method, path, Rule::Write(BodyRule::Unused), id, summary);
+        let mut this = Self::new(method, path, RouteKind::Write(BodyKind::Unused), id, summary);
         this.query.push(REDIRECT);
         this.headers.extend([
             X_USER,
@@ -240,21 +242,21 @@ impl Operation {
             header::IF_NONE_MATCH,
             IF_LOCK,
         ]);
-        this.errors(&WORK).errors(&LOG).of_path()
+        this.errors(&ADMISSION_ERRORS).errors(&WRITE_ERRORS).with_path_errors()
     }
 
     /// Declares a `PUT` of ephemeral data, such as typing, which is sent to other users but not stored.
-    pub(crate) fn passing(path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::new(Method::PUT, path, Rule::Write(BodyRule::Unused), id, summary);
+    pub(crate) fn ephemeral(path: &'static str, id: &str, summary: &'static str) -> Self {
+        let mut this = Self::new(Method::PUT, path, RouteKind::Write(BodyKind::Unused), id, summary);
         this.headers.extend([X_USER, REQUEST_TIMEOUT_MS]);
-        this.errors(&WORK)
+        this.errors(&ADMISSION_ERRORS)
             .errors(&[Kind::BodyTimeout, Kind::TooLarge])
-            .of_path()
+            .with_path_errors()
     }
 
     /// Declares a `GET` that is served even when the node is overloaded.
     pub(crate) fn probe(path: &'static str, id: &str, summary: &'static str) -> Self {
-        Self::new(Method::GET, path, Rule::Probe, id, summary)
+        Self::new(Method::GET, path, RouteKind::Probe, id, summary)
     }
 
     pub(crate) fn post(path: &'static str, id: &str, summary: &'static str) -> Self {
@@ -274,11 +276,11 @@ impl Operation {
     }
 
     /// Creates a placeholder for requests that match no route. It is not documented, but uses the same middleware.
-    pub(crate) fn none(label: &'static str) -> Self {
-        Self::new(Method::GET, label, Rule::Probe, "", "")
+    pub(crate) fn unmatched(label: &'static str) -> Self {
+        Self::new(Method::GET, label, RouteKind::Probe, "", "")
     }
 
-    fn new(method: Method, path: &'static str, rule: Rule, id: &str, summary: &'static str) -> Self {
+    fn new(method: Method, path: &'static str, rule: RouteKind, id: &str, summary: &'static str) -> Self {
         // Aliases under the `/api/` prefix need their own operation id.
         let suffix = if path.starts_with("/api/") { "UnderApi" } else { "" };
         Self {
@@ -288,19 +290,19 @@ impl Operation {
             id: format!("{id}{suffix}"),
             tag: "",
             summary,
-            about: "",
+            description: "",
             segments: Vec::new(),
             query: Vec::new(),
             headers: vec![X_REQUEST_ID],
             body: None,
-            answers: Vec::new(),
-            errors: ALWAYS.to_vec(),
-            is_step: false,
+            responses: Vec::new(),
+            errors: COMMON_ERRORS.to_vec(),
+            allowed_in_transactions: false,
         }
     }
 
     /// Adds the errors that the path implies: the entity that it names may not exist, or the caller may lack access.
-    fn of_path(self) -> Self {
+    fn with_path_errors(self) -> Self {
         let this = if self.path.contains('{') {
             self.errors(&[Code::NotFound])
         } else {
@@ -314,14 +316,14 @@ impl Operation {
     }
 
     /// Sets the description that follows the summary. Write it in full sentences.
-    pub(crate) fn about(mut self, about: &'static str) -> Self {
-        self.about = about;
+    pub(crate) fn description(mut self, about: &'static str) -> Self {
+        self.description = about;
         self
     }
 
     /// Allows this write as a step of a transaction. Its handler must call `write` once and have no other side effects.
     pub(crate) fn also_in_transactions(mut self) -> Self {
-        self.is_step = true;
+        self.allowed_in_transactions = true;
         self
     }
 
@@ -333,7 +335,7 @@ impl Operation {
 
     /// Describes the path parameter `{name}`.
     pub(crate) fn segment<T: JsonSchema>(mut self, name: &'static str, about: &'static str) -> Self {
-        self.segments.push(Segment {
+        self.segments.push(PathParameter {
             name,
             about,
             schema: schema_of::<T>,
@@ -363,22 +365,22 @@ impl Operation {
     }
 
     pub(crate) fn json<T: JsonSchema>(self) -> Self {
-        self.with_body(BodyRule::Json, schema_of::<T>)
+        self.with_body(BodyKind::Json, schema_of::<T>)
     }
 
     /// Declares an optional JSON body. An empty body counts as an empty object.
     pub(crate) fn optional_json<T: JsonSchema>(self) -> Self {
-        self.with_body(BodyRule::OptionalJson, schema_of::<T>)
+        self.with_body(BodyKind::OptionalJson, schema_of::<T>)
     }
 
     pub(crate) fn merge_patch<T: JsonSchema>(self) -> Self {
-        self.with_body(BodyRule::MergePatch, schema_of::<T>)
+        self.with_body(BodyKind::MergePatch, schema_of::<T>)
     }
 
     /// Declares an upload. Uploads support neither conditions nor redirects, because the client would learn of a failed
     /// condition or a redirect only after sending the last byte.
     pub(crate) fn streamed(mut self) -> Self {
-        self.rule = Rule::Write(BodyRule::Streamed);
+        self.rule = RouteKind::Write(BodyKind::Streamed);
         self.headers
             .retain(|name| ![header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK].contains(name));
         self.errors
@@ -386,8 +388,8 @@ impl Operation {
         self.without_redirect()
     }
 
-    fn with_body(mut self, rule: BodyRule, schema: SchemaOf) -> Self {
-        self.rule = Rule::Write(rule);
+    fn with_body(mut self, rule: BodyKind, schema: SchemaOf) -> Self {
+        self.rule = RouteKind::Write(rule);
         self.body = Some(schema);
         self.errors(&[Kind::UnsupportedMediaType])
     }
@@ -412,7 +414,7 @@ impl Operation {
     }
 
     /// Declares that the command takes no idempotency key, so its result is never replayed.
-    pub(crate) fn without_key(mut self) -> Self {
+    pub(crate) fn without_idempotency_key(mut self) -> Self {
         self.headers.retain(|name| *name != IDEMPOTENCY_KEY);
         self.errors
             .retain(|kind| *kind != Kind::Refused(Code::IdempotencyMismatch));
@@ -433,16 +435,16 @@ impl Operation {
     }
 
     /// Adds a JSON response without an ETag.
-    pub(crate) fn answers<T: JsonSchema>(self, status: u16) -> Self {
-        self.answer(status, Content::Json(schema_of::<T>), &[])
+    pub(crate) fn responds<T: JsonSchema>(self, status: u16) -> Self {
+        self.add_response(status, Content::Json(schema_of::<T>), &[])
     }
 
     /// Adds a 200 response with an entity and its ETag. A read also gets `If-None-Match` and a 304 response.
     pub(crate) fn entity<T: JsonSchema>(self) -> Self {
-        let this = self.answer(200, Content::Json(schema_of::<T>), &[header::ETAG]);
-        if this.rule == Rule::Read {
+        let this = self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG]);
+        if this.rule == RouteKind::Read {
             this.header(header::IF_NONE_MATCH)
-                .answer(304, Content::Nothing, &[header::ETAG])
+                .add_response(304, Content::Nothing, &[header::ETAG])
         } else {
             this
         }
@@ -450,37 +452,37 @@ impl Operation {
 
     /// Adds a 200 response with an entity whose representation changes over time under the same ETag, so there is no
     /// 304.
-    pub(crate) fn moving_entity<T: JsonSchema>(self) -> Self {
-        self.answer(200, Content::Json(schema_of::<T>), &[header::ETAG])
+    pub(crate) fn volatile_entity<T: JsonSchema>(self) -> Self {
+        self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG])
     }
 
     /// Adds a 201 response with a new entity, its ETag and its location.
     pub(crate) fn created<T: JsonSchema>(self) -> Self {
-        self.answer(201, Content::Json(schema_of::<T>), &[header::ETAG, header::LOCATION])
+        self.add_response(201, Content::Json(schema_of::<T>), &[header::ETAG, header::LOCATION])
     }
 
     pub(crate) fn no_content(self) -> Self {
-        self.answer(204, Content::Nothing, &[])
+        self.add_response(204, Content::Nothing, &[])
     }
 
     /// Adds a 202 response: the request is recorded, and the work continues in the background.
     pub(crate) fn accepted(self) -> Self {
-        self.answer(202, Content::Nothing, &[])
+        self.add_response(202, Content::Nothing, &[])
     }
 
     /// Adds a response with one page of a list, and the `limit` and `cursor` parameters.
     pub(crate) fn list<T: JsonSchema>(self) -> Self {
         self.query(&[LIMIT, CURSOR])
-            .answer(200, Content::Json(schema_of::<T>), &[header::LINK])
+            .add_response(200, Content::Json(schema_of::<T>), &[header::LINK])
     }
 
     pub(crate) fn text(self, media_type: &'static str) -> Self {
-        self.answer(200, Content::Text(media_type), &[])
+        self.add_response(200, Content::Text(media_type), &[])
     }
 
     /// Adds a binary response with its SHA-256 digest in a header.
     pub(crate) fn bytes(self) -> Self {
-        self.answer(200, Content::Bytes, &[X_SHA256])
+        self.add_response(200, Content::Bytes, &[X_SHA256])
     }
 
     /// Adds the responses of a download: the whole file (200), a range (206), or not modified (304).
@@ -488,19 +490,19 @@ impl Operation {
         self.headers
             .extend([header::RANGE, header::IF_RANGE, header::IF_NONE_MATCH]);
         self.errors(&[Kind::RangeNotSatisfiable])
-            .answer(200, Content::File, &[header::ETAG])
-            .answer(206, Content::File, &[header::ETAG, header::CONTENT_RANGE])
-            .answer(304, Content::Nothing, &[header::ETAG])
+            .add_response(200, Content::File, &[header::ETAG])
+            .add_response(206, Content::File, &[header::ETAG, header::CONTENT_RANGE])
+            .add_response(304, Content::Nothing, &[header::ETAG])
     }
 
     /// Adds a JSON response whose schema is specified elsewhere.
     pub(crate) fn any_json(self) -> Self {
-        self.answer(200, Content::Json(|_| json_schema!({"type": "object"})), &[])
+        self.add_response(200, Content::Json(|_| json_schema!({"type": "object"})), &[])
     }
 
     /// Adds an event stream as the response. `Events` lists its events.
     pub(crate) fn events<Events: JsonSchema>(self) -> Self {
-        self.answer(200, Content::Events(schema_of::<Events>), &[X_ACCEL_BUFFERING])
+        self.add_response(200, Content::Events(schema_of::<Events>), &[X_ACCEL_BUFFERING])
     }
 
     /// Adds an upgrade to a WebSocket. `Requests` and `Answers` describe the frames of the client and of the server.
@@ -509,17 +511,18 @@ impl Operation {
             requests: schema_of::<Requests>,
             answers: schema_of::<Answers>,
         };
-        self.answer(101, frames, &[])
+        self.add_response(101, frames, &[])
     }
 
     /// Adds a response with the given headers and the standard headers of the rule.
-    fn answer(mut self, status: u16, content: Content, headers: &[HeaderName]) -> Self {
+    fn add_response(mut self, status: u16, content: Content, headers: &[HeaderName]) -> Self {
         let of_the_log = [header::IF_MATCH, IDEMPOTENCY_KEY];
-        let replayed = matches!(self.rule, Rule::Write(_)) && of_the_log.iter().all(|name| self.headers.contains(name));
+        let replayed =
+            matches!(self.rule, RouteKind::Write(_)) && of_the_log.iter().all(|name| self.headers.contains(name));
         let mut headers = headers.to_vec();
         headers.extend(self.standard_headers());
         headers.extend(replayed.then_some(IDEMPOTENCY_REPLAYED));
-        self.answers.push(Answer {
+        self.responses.push(ResponseSpec {
             status,
             content,
             headers,
@@ -530,10 +533,10 @@ impl Operation {
     /// Returns the headers that the middleware adds to every response, including errors.
     pub(crate) fn standard_headers(&self) -> Vec<HeaderName> {
         let mut headers = vec![X_REQUEST_ID, X_NODE, X_LEADER, X_TERM, X_POSITION];
-        if self.rule == Rule::Read {
+        if self.rule == RouteKind::Read {
             headers.push(X_LEVEL);
         }
-        if self.rule != Rule::Probe {
+        if self.rule != RouteKind::Probe {
             headers.extend([RATE_LIMIT_POLICY, RATE_LIMIT]);
         }
         headers

@@ -4,7 +4,7 @@
 use quorate_state_machine::Position;
 use quorate_state_machine::limits::{LIMIT_DEFAULT, LIMIT_MAX};
 
-use crate::operation::{Need, Parameter, WAIT_MS, WAIT_MS_MAX};
+use crate::operation::{Occurrence, Parameter, WAIT_MS, WAIT_MS_MAX};
 use crate::percent;
 use crate::problem::{Problem, quotable};
 
@@ -31,7 +31,7 @@ impl Params {
                 let detail = format!("unknown query parameter {name:?}, expected one of {known:?}");
                 return Err(Problem::bad_request(detail));
             };
-            if !matches!(parameter.need, Need::Repeated) && params.get(&name).is_some() {
+            if !matches!(parameter.occurrence, Occurrence::Repeated) && params.get(&name).is_some() {
                 return Err(Problem::bad_request(format!("query parameter {name:?} is given twice")));
             }
             params.pairs.push((name, value));

@@ -13,11 +13,11 @@ use unicode_normalization::UnicodeNormalization;
 
 use crate::fair_queue::FairQueue;
 use crate::problem::{Kind, Problem};
-use crate::rate_limit::spread_s;
+use crate::rate_limit::with_jitter_s;
 
 /// The maximum number of concurrent hashes. Each takes 19 MiB and about 30 ms of CPU. Hashing uses at most half of the
 /// cores, leaving the rest to Raft and other requests. Beyond eight, the memory cost outweighs the time saved.
-const HASHES_AT_ONCE_MAX: usize = 8;
+const CONCURRENT_HASHES_MAX: usize = 8;
 /// The capacity of the queue. One core clears it in 3 s, which is less than the usual request time-out. When it is
 /// full, 429 goes to the new request, or to the last request from an address that has more requests waiting.
 const WAITING_MAX: usize = 100;
@@ -26,26 +26,27 @@ const SET_WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// A dummy hash that is verified when there is no real one, so that a sign-in as an unknown user takes the usual time.
 /// No known password matches it. It has the same parameters as [`Hasher::hash`], which a test checks.
-const NOBODY: &str = "$argon2id$v=19$m=19456,t=2,p=1$cXVvcmF0ZSBub2JvZHk$bm8gdXNlciBvZiBxdW9yYXRlIGhhcyB0aGlzIGhhc2g";
+const DUMMY_HASH: &str =
+    "$argon2id$v=19$m=19456,t=2,p=1$cXVvcmF0ZSBub2JvZHk$bm8gdXNlciBvZiBxdW9yYXRlIGhhcyB0aGlzIGhhc2g";
 
 /// The key by which waiting requests are grouped in the fair queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Line {
+enum QueueKey {
     /// Authenticated users who are setting a password.
-    Known,
+    Authenticated,
     /// Unauthenticated requests, such as sign-ins, from one address.
-    From(IpAddr),
+    Address(IpAddr),
 }
 
 #[derive(Clone)]
 pub(crate) struct Hasher {
-    queue: Arc<FairQueue<Line>>,
+    queue: Arc<FairQueue<QueueKey>>,
 }
 
 impl Hasher {
     pub(crate) fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        Self::with((cores / 2).clamp(1, HASHES_AT_ONCE_MAX), WAITING_MAX)
+        Self::with((cores / 2).clamp(1, CONCURRENT_HASHES_MAX), WAITING_MAX)
     }
 
     fn with(at_once: usize, waiting_max: usize) -> Self {
@@ -57,12 +58,16 @@ impl Hasher {
     /// Returns the password's hash in PHC format, with a random salt. `from` is the client's address if the caller is
     /// not authenticated.
     pub(crate) async fn hash(&self, password: String, from: Option<IpAddr>) -> Result<String, Problem> {
-        let password = prepared(&password);
-        self.run(from.map_or(Line::Known, Line::From), SET_WAIT_MAX, move || {
-            Argon2::default()
-                .hash_password(password.as_bytes())
-                .map(|hash| hash.to_string())
-        })
+        let password = normalize(&password);
+        self.run(
+            from.map_or(QueueKey::Authenticated, QueueKey::Address),
+            SET_WAIT_MAX,
+            move || {
+                Argon2::default()
+                    .hash_password(password.as_bytes())
+                    .map(|hash| hash.to_string())
+            },
+        )
         .await
     }
 
@@ -77,14 +82,14 @@ impl Hasher {
     ) -> Result<bool, Problem> {
         // Leave a quarter of the time for hashing and for writing the session afterwards.
         let wait = deadline.saturating_duration_since(Instant::now()) * 3 / 4;
-        self.run(Line::From(from), wait, move || {
-            let hash = PasswordHash::new(hash.as_deref().unwrap_or(NOBODY))?;
+        self.run(QueueKey::Address(from), wait, move || {
+            let hash = PasswordHash::new(hash.as_deref().unwrap_or(DUMMY_HASH))?;
             let is_of_hash = |password: &str| match Argon2::default().verify_password(password.as_bytes(), &hash) {
                 Ok(()) => Ok(true),
                 Err(argon2::password_hash::Error::PasswordInvalid) => Ok(false),
                 Err(error) => Err(error),
             };
-            let prepared = prepared(&password);
+            let prepared = normalize(&password);
             // Older hashes are of the unnormalized password. They are not replaced, because a new hash would end the
             // user's sessions.
             Ok::<_, argon2::password_hash::Error>(
@@ -97,9 +102,9 @@ impl Hasher {
     /// Returns a slow hash that replaces the password in an idempotency fingerprint. The result depends only on the
     /// password and the scope, so it is the same on every node. A fast hash of the body would let an attacker with the
     /// disk guess passwords much faster than the stored hash does.
-    pub(crate) async fn stand_in(&self, password: String, scope: &str) -> Result<Vec<u8>, Problem> {
+    pub(crate) async fn fingerprint_hash(&self, password: String, scope: &str) -> Result<Vec<u8>, Problem> {
         let salt = format!("quorate idempotency {scope}");
-        self.run(Line::Known, SET_WAIT_MAX, move || {
+        self.run(QueueKey::Authenticated, SET_WAIT_MAX, move || {
             let mut stand_in = vec![0; 16];
             Argon2::default().hash_password_into(password.as_bytes(), salt.as_bytes(), &mut stand_in)?;
             Ok::<_, argon2::Error>(stand_in)
@@ -109,7 +114,7 @@ impl Hasher {
 
     async fn run<T, E>(
         &self,
-        line: Line,
+        line: QueueKey,
         wait: Duration,
         hash: impl FnOnce() -> Result<T, E> + Send + 'static,
     ) -> Result<T, Problem>
@@ -117,11 +122,11 @@ impl Hasher {
         T: Send + 'static,
         E: std::fmt::Display + Send + 'static,
     {
-        let turn = tokio::time::timeout(wait, self.queue.turn(line)).await;
+        let turn = tokio::time::timeout(wait, self.queue.acquire(line)).await;
         let Ok(Some(turn)) = turn else {
             return Err(
                 Problem::new(Kind::Overloaded, "too many password hashes are queued on this node")
-                    .with_header(header::RETRY_AFTER, HeaderValue::from(spread_s(1))),
+                    .with_header(header::RETRY_AFTER, HeaderValue::from(with_jitter_s(1))),
             );
         };
         let hashed = tokio::task::spawn_blocking(move || {
@@ -142,7 +147,7 @@ impl Hasher {
 
 /// Normalizes a password so that it hashes the same from every keyboard. Spaces become ASCII spaces and the text is
 /// converted to NFC, as in OpaqueString (RFC 8265).
-fn prepared(password: &str) -> String {
+fn normalize(password: &str) -> String {
     let space = |character| match character {
         // The non-ASCII characters of Unicode category Zs.
         '\u{a0}' | '\u{1680}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}' => ' ',
@@ -172,10 +177,19 @@ mod tests {
         let hash = hasher.hash("secret".to_owned(), None).await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$"), "{hash}");
         assert_ne!(hash, hasher.hash("secret".to_owned(), None).await.unwrap());
-        let stand_in = hasher.stand_in("secret".to_owned(), "ann").await.unwrap();
-        assert_eq!(stand_in, hasher.stand_in("secret".to_owned(), "ann").await.unwrap());
-        assert_ne!(stand_in, hasher.stand_in("other".to_owned(), "ann").await.unwrap());
-        assert_ne!(stand_in, hasher.stand_in("secret".to_owned(), "bob").await.unwrap());
+        let stand_in = hasher.fingerprint_hash("secret".to_owned(), "ann").await.unwrap();
+        assert_eq!(
+            stand_in,
+            hasher.fingerprint_hash("secret".to_owned(), "ann").await.unwrap()
+        );
+        assert_ne!(
+            stand_in,
+            hasher.fingerprint_hash("other".to_owned(), "ann").await.unwrap()
+        );
+        assert_ne!(
+            stand_in,
+            hasher.fingerprint_hash("secret".to_owned(), "bob").await.unwrap()
+        );
     }
 
     #[tokio::test]
@@ -215,9 +229,12 @@ mod tests {
 
     /// The dummy hash takes as long to verify as a real one, because its parameters and length are the same.
     #[tokio::test]
-    async fn nobody_costs_as_much_as_somebody() {
+    async fn the_dummy_hash_costs_as_much_as_a_real_one() {
         let hash = Hasher::new().hash("secret".to_owned(), None).await.unwrap();
-        let (somebody, nobody) = (PasswordHash::new(&hash).unwrap(), PasswordHash::new(NOBODY).unwrap());
+        let (somebody, nobody) = (
+            PasswordHash::new(&hash).unwrap(),
+            PasswordHash::new(DUMMY_HASH).unwrap(),
+        );
         assert_eq!(somebody.algorithm, nobody.algorithm);
         assert_eq!(somebody.version, nobody.version);
         assert_eq!(somebody.params, nobody.params);
@@ -229,7 +246,7 @@ mod tests {
     #[tokio::test]
     async fn a_hash_waits_for_its_turn_and_a_full_queue_refuses() {
         let hasher = Hasher::with(1, 1);
-        let held = hasher.queue.turn(Line::Known).await.unwrap();
+        let held = hasher.queue.acquire(QueueKey::Authenticated).await.unwrap();
         let refused_then_end = async {
             let refused = hasher.hash("b".to_owned(), None).await.unwrap_err();
             drop(held);
@@ -241,9 +258,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_waits_longer_than_his_request() {
+    async fn waiting_ends_at_the_request_deadline() {
         let hasher = Hasher::with(1, 1);
-        let _held = hasher.queue.turn(Line::Known).await;
+        let _held = hasher.queue.acquire(QueueKey::Authenticated).await;
         let verified = hasher.verify("a".to_owned(), None, FROM, Instant::now()).await;
         assert_eq!(verified.unwrap_err().code(), "overloaded");
     }

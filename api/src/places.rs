@@ -17,8 +17,8 @@ use crate::app::App;
 use crate::body::Waiting;
 use crate::config::Limits;
 use crate::known;
-use crate::metrics::{Gauged, Metrics};
-use crate::operation::{BodyRule, Rule};
+use crate::metrics::{GaugeGuard, Metrics};
+use crate::operation::{BodyKind, RouteKind};
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 
@@ -44,13 +44,13 @@ pub(crate) enum Class {
 
 impl Class {
     /// Returns the class of a route, or `None` if the route is served even when the node is overloaded.
-    pub(crate) fn of(route: &str, rule: Rule) -> Option<Self> {
+    pub(crate) fn of(route: &str, rule: RouteKind) -> Option<Self> {
         match rule {
-            Rule::Probe => None,
+            RouteKind::Probe => None,
             _ if ["/v1/cluster", "/v1/backup"].iter().any(|own| is_below(route, own)) => Some(Self::Admin),
-            Rule::Read => Some(Self::Read),
-            Rule::Write(BodyRule::Streamed) => Some(Self::Upload),
-            Rule::Write(_) => Some(Self::Write),
+            RouteKind::Read => Some(Self::Read),
+            RouteKind::Write(BodyKind::Streamed) => Some(Self::Upload),
+            RouteKind::Write(_) => Some(Self::Write),
         }
     }
 
@@ -105,12 +105,12 @@ fn is_below(route: &str, own: &str) -> bool {
 }
 
 /// A node's permits for all classes.
-pub(crate) struct Places {
+pub(crate) struct ConcurrencyLimiter {
     /// One pool for each class, in the order of [`Class::ALL`].
-    classes: [Seats; Class::ALL.len()],
+    classes: [Pool; Class::ALL.len()],
 }
 
-struct Seats {
+struct Pool {
     free: Arc<Semaphore>,
     taken: IntGauge,
     refused: IntCounter,
@@ -127,9 +127,9 @@ type Counts = Arc<Mutex<HashMap<RateKey, usize>>>;
 const CALLERS_MIN: usize = 4;
 
 /// A permit for one request, released when it is dropped.
-pub(crate) struct Place {
-    _seat: OwnedSemaphorePermit,
-    _counted: Gauged,
+pub(crate) struct Permit {
+    _permit: OwnedSemaphorePermit,
+    _counted: GaugeGuard,
     caller: Option<(Counts, RateKey)>,
     /// The share of the body budget that a request holds while it waits with its body in memory.
     pub(crate) memory: Option<Waiting>,
@@ -137,22 +137,22 @@ pub(crate) struct Place {
 
 impl App {
     /// Takes a permit for the caller that the headers identify.
-    pub(crate) async fn place(&self, class: Class, headers: &HeaderMap) -> Result<Place, Problem> {
-        let caller = match self.places.seats(class).counts_callers() {
+    pub(crate) async fn acquire_permit(&self, class: Class, headers: &HeaderMap) -> Result<Permit, Problem> {
+        let caller = match self.concurrency.pool(class).counts_callers() {
             true => known::limited_caller(self, headers).await,
             false => None,
         };
-        self.places.take(class, caller.as_ref())
+        self.concurrency.try_acquire(class, caller.as_ref())
     }
 }
 
-impl Seats {
+impl Pool {
     fn counts_callers(&self) -> bool {
         (1..=self.shared).contains(&self.free.available_permits())
     }
 }
 
-impl Drop for Place {
+impl Drop for Permit {
     fn drop(&mut self) {
         let Some((counts, caller)) = self.caller.take() else {
             return;
@@ -164,7 +164,7 @@ impl Drop for Place {
     }
 }
 
-impl Places {
+impl ConcurrencyLimiter {
     pub(crate) fn new(limits: &Limits, metrics: &Metrics) -> Self {
         let classes = Class::ALL.map(|class| {
             let places = match class {
@@ -178,7 +178,7 @@ impl Places {
                 Class::Upload => limits.uploads_max,
                 Class::Download => limits.downloads_max,
             };
-            Seats {
+            Pool {
                 free: Arc::new(Semaphore::new(places)),
                 taken: match class {
                     // Streams have their own gauge, which existing dashboards use.
@@ -197,13 +197,13 @@ impl Places {
         Self { classes }
     }
 
-    fn seats(&self, class: Class) -> &Seats {
+    fn pool(&self, class: Class) -> &Pool {
         &self.classes[class as usize]
     }
 
     /// Takes a permit, or fails with 429. `caller` is `None` for a caller that may use all permits.
-    pub(crate) fn take(&self, class: Class, caller: Option<&RateKey>) -> Result<Place, Problem> {
-        let seats = self.seats(class);
+    pub(crate) fn try_acquire(&self, class: Class, caller: Option<&RateKey>) -> Result<Permit, Problem> {
+        let seats = self.pool(class);
         let caller = caller.filter(|_| seats.counts_callers());
         let Ok(seat) = Arc::clone(&seats.free).try_acquire_owned() else {
             seats.refused.inc();
@@ -221,17 +221,17 @@ impl Places {
             }
             *count += 1;
         }
-        Ok(Place {
-            _seat: seat,
-            _counted: Gauged::new(&seats.taken),
+        Ok(Permit {
+            _permit: seat,
+            _counted: GaugeGuard::new(&seats.taken),
             caller: caller.map(|caller| (Arc::clone(&seats.counts), caller.clone())),
             memory: None,
         })
     }
 
     /// Fails with 429 if no permit is free, without taking one. This refuses a request before any work is done for it.
-    pub(crate) fn look(&self, class: Class) -> Result<(), Problem> {
-        let seats = self.seats(class);
+    pub(crate) fn check_capacity(&self, class: Class) -> Result<(), Problem> {
+        let seats = self.pool(class);
         if seats.free.available_permits() > 0 {
             return Ok(());
         }
@@ -266,12 +266,12 @@ mod tests {
         };
         for full in Class::ALL {
             let metrics = Metrics::new(Registry::new());
-            let places = Places::new(&limits, &metrics);
-            let held = places.take(full, None).ok().unwrap();
-            assert_eq!(places.look(full).unwrap_err().code(), "overloaded");
+            let places = ConcurrencyLimiter::new(&limits, &metrics);
+            let held = places.try_acquire(full, None).ok().unwrap();
+            assert_eq!(places.check_capacity(full).unwrap_err().code(), "overloaded");
             for class in Class::ALL {
                 assert_eq!(
-                    places.take(class, None).is_ok(),
+                    places.try_acquire(class, None).is_ok(),
                     class != full,
                     "{class:?} beside {full:?}"
                 );
@@ -279,7 +279,7 @@ mod tests {
                 assert_eq!(refused, if class == full { 2 } else { 0 });
             }
             drop(held);
-            assert!(places.take(full, None).is_ok());
+            assert!(places.try_acquire(full, None).is_ok());
         }
     }
 
@@ -289,23 +289,23 @@ mod tests {
             reads_max: 16,
             ..Limits::default()
         };
-        let places = Places::new(&limits, &Metrics::new(Registry::new()));
-        let all = |caller: Option<RateKey>| -> Vec<Place> {
-            std::iter::from_fn(|| places.take(Class::Read, caller.as_ref()).ok()).collect()
+        let places = ConcurrencyLimiter::new(&limits, &Metrics::new(Registry::new()));
+        let all = |caller: Option<RateKey>| -> Vec<Permit> {
+            std::iter::from_fn(|| places.try_acquire(Class::Read, caller.as_ref()).ok()).collect()
         };
         let user = |id| Some(RateKey::User(quorate_state_machine::UserId(id)));
-        let held = [user(1), user(2), Some(RateKey::Nobody), user(1), None].map(all);
+        let held = [user(1), user(2), Some(RateKey::Anonymous), user(1), None].map(all);
         assert_eq!(held.each_ref().map(Vec::len), [10, 2, 2, 0, 2]);
         drop(held);
-        assert!(places.seats(Class::Read).counts.lock().unwrap().is_empty());
+        assert!(places.pool(Class::Read).counts.lock().unwrap().is_empty());
         assert_eq!(all(None).len(), 16);
     }
 
     #[test]
     fn the_clusters_routes_are_administration() {
-        assert_eq!(Class::of("/v1/cluster/nodes/{id}", Rule::Read), Some(Class::Admin));
-        assert_eq!(Class::of("/v1/cluster", Rule::Read), Some(Class::Admin));
-        assert_eq!(Class::of("/v1/clusters", Rule::Read), Some(Class::Read));
-        assert_eq!(Class::of("/v1/cluster", Rule::Probe), None);
+        assert_eq!(Class::of("/v1/cluster/nodes/{id}", RouteKind::Read), Some(Class::Admin));
+        assert_eq!(Class::of("/v1/cluster", RouteKind::Read), Some(Class::Admin));
+        assert_eq!(Class::of("/v1/clusters", RouteKind::Read), Some(Class::Read));
+        assert_eq!(Class::of("/v1/cluster", RouteKind::Probe), None);
     }
 }

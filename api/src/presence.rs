@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use quorate_client::wire;
 use quorate_client::wire::PresenceState;
-use quorate_state_machine::limits::USERS_FOUND_MAX;
-use quorate_state_machine::{Caller, FindUsers, Position, RoomId, To, UserId};
+use quorate_state_machine::limits::USER_LOOKUP_MAX;
+use quorate_state_machine::{Caller, FindUsers, Position, Recipients, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::broadcast;
@@ -18,24 +18,24 @@ use tokio::sync::broadcast::error::RecvError;
 
 use crate::app::App;
 use crate::checks;
-use crate::inbox::written::Written;
+use crate::inbox::written::EncodedEvent;
 use crate::problem::Problem;
 use crate::push::feeds;
 use crate::replica::{Level, ReadOptions};
 use crate::sse;
 
 /// How often a node announces the users who have a feed open on it.
-const SAY_EVERY: Duration = Duration::from_secs(15);
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(15);
 /// How long a user stays online after the last announcement.
-const LASTS: Duration = Duration::from_secs(60);
+const PRESENCE_TTL: Duration = Duration::from_secs(60);
 /// How often expired users are removed.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of users tracked as present, at about 100 bytes each. Further users are shown as offline.
-const PEOPLE_MAX: usize = 1 << 20;
+const USERS_MAX: usize = 1 << 20;
 /// The maximum number of users in one gossip message, which keeps it below 64 KiB.
-const NAMED_MAX: usize = 1000;
+const USERS_PER_MESSAGE_MAX: usize = 1000;
 /// The capacity of the queue through which a node receives its own gossip.
-const OWN_MAX: usize = 1024;
+const LOOPBACK_QUEUE_MAX: usize = 1024;
 
 /// The maximum number of users whose presence one feed may watch.
 pub(crate) const WATCHED_MAX: usize = 500;
@@ -44,34 +44,34 @@ pub(crate) const WATCHED_MAX: usize = 500;
 pub(crate) const TYPING_MEMBERS_MAX: u64 = 1000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum Whisper {
+pub(crate) enum Gossip {
     Typing {
         room: u64,
         name: String,
         user: String,
         typing: bool,
     },
-    Here(Vec<Here>),
+    Here(Vec<Heartbeat>),
     /// Asks which users have a feed open. Sent by the node that is about to send them push notifications.
-    WhoFollows(feeds::Question),
-    Follow(feeds::Answer),
+    WhoFollows(feeds::FeedQuery),
+    Follow(feeds::FeedReply),
 }
 
-impl Whisper {
+impl Gossip {
     pub(crate) fn bytes(&self) -> Bytes {
         Bytes::from(serde_json::to_vec(self).expect("gossip has only strings and numbers"))
     }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Here {
+pub(crate) struct Heartbeat {
     user: u64,
-    chosen: Option<Chosen>,
+    chosen: Option<UserStatus>,
 }
 
 /// The presence state and status that a user has set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Chosen {
+struct UserStatus {
     state: PresenceState,
     status: Option<String>,
     /// The time of the change on the replicated clock. The latest change wins.
@@ -79,24 +79,24 @@ struct Chosen {
 }
 
 pub(crate) struct Presence {
-    known: Mutex<Known>,
+    table: Mutex<PresenceTable>,
     /// The channel that delivers this node's gossip to itself.
-    own: broadcast::Sender<Bytes>,
+    loopback: broadcast::Sender<Bytes>,
 }
 
 #[derive(Default)]
-struct Known {
-    people: HashMap<UserId, Person>,
+struct PresenceTable {
+    users: HashMap<UserId, UserPresence>,
     /// The watchers of each user.
     watched: HashMap<UserId, Vec<Watcher>>,
     next_watch: u64,
 }
 
-struct Person {
-    until: Instant,
-    chosen: Option<Chosen>,
+struct UserPresence {
+    expires_at: Instant,
+    chosen: Option<UserStatus>,
     /// The presence that was last reported to watchers.
-    told: Shown,
+    reported: PresenceView,
 }
 
 struct Watcher {
@@ -105,14 +105,14 @@ struct Watcher {
     name: Arc<str>,
 }
 
-type Shown = (PresenceState, Option<String>);
+type PresenceView = (PresenceState, Option<String>);
 
-const GONE: Shown = (PresenceState::Offline, None);
+const OFFLINE: PresenceView = (PresenceState::Offline, None);
 
-impl Person {
-    fn shown(&self, now: Instant) -> Shown {
+impl UserPresence {
+    fn view(&self, now: Instant) -> PresenceView {
         match &self.chosen {
-            _ if self.until <= now => GONE,
+            _ if self.expires_at <= now => OFFLINE,
             None => (PresenceState::Online, None),
             Some(chosen) => (chosen.state, chosen.status.clone()),
         }
@@ -129,15 +129,15 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Returns the current presence of each watched user.
-    pub(crate) fn now(&self) -> Vec<Change> {
+    pub(crate) fn current(&self) -> Vec<PresenceChange> {
         let Some(presence) = self.presence.upgrade() else {
             return Vec::new();
         };
         let (known, now) = (presence.lock(), Instant::now());
-        let change = |(user, name): &(UserId, Arc<str>)| Change {
+        let change = |(user, name): &(UserId, Arc<str>)| PresenceChange {
             listener: self.listener,
             name: Arc::clone(name),
-            shown: known.people.get(user).map_or(GONE, |person| person.shown(now)),
+            view: known.users.get(user).map_or(OFFLINE, |person| person.view(now)),
         };
         self.people.iter().map(change).collect()
     }
@@ -162,34 +162,34 @@ impl Drop for Watch {
 impl Presence {
     pub(crate) fn new() -> Arc<Self> {
         Arc::new(Self {
-            known: Mutex::default(),
-            own: broadcast::channel(OWN_MAX).0,
+            table: Mutex::default(),
+            loopback: broadcast::channel(LOOPBACK_QUEUE_MAX).0,
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().expect("nothing panics while it holds the lock")
+    fn lock(&self) -> MutexGuard<'_, PresenceTable> {
+        self.table.lock().expect("nothing panics while it holds the lock")
     }
 
-    pub(crate) fn of(&self, user: UserId) -> Shown {
+    pub(crate) fn get(&self, user: UserId) -> PresenceView {
         let known = self.lock();
         known
-            .people
+            .users
             .get(&user)
-            .map_or(GONE, |person| person.shown(Instant::now()))
+            .map_or(OFFLINE, |person| person.view(Instant::now()))
     }
 
     /// Returns whether the user's presence lasts long enough that it need not be announced again yet.
-    fn will_stay(&self, user: UserId) -> bool {
+    fn is_fresh(&self, user: UserId) -> bool {
         let known = self.lock();
-        let until = known.people.get(&user).map(|person| person.until);
-        until.is_some_and(|until| until > Instant::now() + LASTS / 2)
+        let until = known.users.get(&user).map(|person| person.expires_at);
+        until.is_some_and(|until| until > Instant::now() + PRESENCE_TTL / 2)
     }
 
     /// Returns the timestamp for a new status. It is later than the user's previous one, even if the clock is behind.
-    fn chosen_at_ms(&self, user: UserId, now_ms: u64) -> u64 {
+    fn next_status_time_ms(&self, user: UserId, now_ms: u64) -> u64 {
         let known = self.lock();
-        let before = known.people.get(&user).and_then(|person| person.chosen.as_ref());
+        let before = known.users.get(&user).and_then(|person| person.chosen.as_ref());
         before.map_or(now_ms, |before| now_ms.max(before.at_ms + 1))
     }
 
@@ -214,21 +214,21 @@ impl Presence {
 }
 
 /// A change in a user's presence, addressed to one listener.
-pub(crate) struct Change {
+pub(crate) struct PresenceChange {
     listener: UserId,
     name: Arc<str>,
-    shown: Shown,
+    view: PresenceView,
 }
 
-impl Change {
-    pub(crate) fn written(self, position: Position) -> Written {
-        let (state, status) = self.shown;
+impl PresenceChange {
+    pub(crate) fn encode(self, position: Position) -> EncodedEvent {
+        let (state, status) = self.view;
         let presence = wire::Presence {
             user: self.name.as_ref().to_owned(),
             state,
             status,
         };
-        Written {
+        EncodedEvent {
             event: "presence",
             position,
             data: sse::json(&presence).into(),
@@ -236,65 +236,65 @@ impl Change {
     }
 }
 
-impl Known {
-    fn is_here(&mut self, here: Here, now: Instant) -> Vec<Change> {
+impl PresenceTable {
+    fn record_heartbeat(&mut self, here: Heartbeat, now: Instant) -> Vec<PresenceChange> {
         let user = UserId(here.user);
-        if !self.people.contains_key(&user) && self.people.len() >= PEOPLE_MAX {
+        if !self.users.contains_key(&user) && self.users.len() >= USERS_MAX {
             return Vec::new();
         }
-        let person = self.people.entry(user).or_insert(Person {
-            until: now,
+        let person = self.users.entry(user).or_insert(UserPresence {
+            expires_at: now,
             chosen: None,
-            told: GONE,
+            reported: OFFLINE,
         });
-        person.until = now + LASTS;
-        let at_ms = |chosen: &Option<Chosen>| chosen.as_ref().map(|chosen| chosen.at_ms);
+        person.expires_at = now + PRESENCE_TTL;
+        let at_ms = |chosen: &Option<UserStatus>| chosen.as_ref().map(|chosen| chosen.at_ms);
         if at_ms(&here.chosen) > at_ms(&person.chosen) {
             person.chosen = here.chosen;
         }
-        self.tell(user, now)
+        self.report_change(user, now)
     }
 
     /// Returns a change for each watcher if the user's presence differs from what was last reported.
-    fn tell(&mut self, user: UserId, now: Instant) -> Vec<Change> {
-        let Some(person) = self.people.get_mut(&user) else {
+    fn report_change(&mut self, user: UserId, now: Instant) -> Vec<PresenceChange> {
+        let Some(person) = self.users.get_mut(&user) else {
             return Vec::new();
         };
-        let shown = person.shown(now);
-        if person.told == shown {
+        let shown = person.view(now);
+        if person.reported == shown {
             return Vec::new();
         }
-        person.told = shown.clone();
+        person.reported = shown.clone();
         let watchers = self.watched.get(&user).into_iter().flatten();
-        let change = |watcher: &Watcher| Change {
+        let change = |watcher: &Watcher| PresenceChange {
             listener: watcher.listener,
             name: Arc::clone(&watcher.name),
-            shown: shown.clone(),
+            view: shown.clone(),
         };
         watchers.map(change).collect()
     }
 
-    fn sweep(&mut self, now: Instant) -> Vec<Change> {
-        let over = self.people.iter().filter(|(_, person)| person.until <= now);
+    fn sweep(&mut self, now: Instant) -> Vec<PresenceChange> {
+        let over = self.users.iter().filter(|(_, person)| person.expires_at <= now);
         let over: Vec<UserId> = over.map(|(user, _)| *user).collect();
-        let changes = over.iter().flat_map(|user| self.tell(*user, now)).collect();
+        let changes = over.iter().flat_map(|user| self.report_change(*user, now)).collect();
         for user in over {
-            self.people.remove(&user);
+            self.users.remove(&user);
         }
         changes
     }
 }
 
 impl App {
-    fn whisper(&self, whisper: &Whisper) {
+    fn gossip(&self, whisper: &Gossip) {
         let bytes = whisper.bytes();
         // This fails only if the presence task is not running.
-        let _ = self.presence.own.send(bytes.clone());
+        let _ = self.presence.loopback.send(bytes.clone());
         self.replica.whisper(bytes);
     }
 
-    pub(crate) fn say_typing(&self, (room, name): (RoomId, String), user: String, typing: bool) {
-        self.whisper(&Whisper::Typing {
+    pub(crate) fn announce_typing(&self, (room, name): (RoomId, String), user: String, typing: bool) {
+        self.gossip(&Gossip::Typing {
             room: room.0,
             name,
             user,
@@ -303,84 +303,89 @@ impl App {
     }
 
     /// Announces that the user has a feed open on this node, or has set a status.
-    pub(crate) fn say_here(&self, user: UserId, chosen: Option<(PresenceState, Option<String>)>) {
-        if chosen.is_none() && self.presence.will_stay(user) {
+    pub(crate) fn announce_presence(&self, user: UserId, chosen: Option<(PresenceState, Option<String>)>) {
+        if chosen.is_none() && self.presence.is_fresh(user) {
             return;
         }
-        let chosen = chosen.map(|(state, status)| Chosen {
+        let chosen = chosen.map(|(state, status)| UserStatus {
             state,
             status,
-            at_ms: self.presence.chosen_at_ms(user, self.replica.status().elapsed_ms),
+            at_ms: self
+                .presence
+                .next_status_time_ms(user, self.replica.status().elapsed_ms),
         });
-        self.whisper(&Whisper::Here(vec![Here { user: user.0, chosen }]));
+        self.gossip(&Gossip::Here(vec![Heartbeat { user: user.0, chosen }]));
     }
 
     /// Announces all users who have a feed open on this node, with the status that each has set.
-    async fn say_who_is_here(&self) {
+    async fn announce_local_users(&self) {
         let present = match self.inbox.lock().await.as_ref() {
             Some(following) => following.index.present(),
             None => return,
         };
         let here = |user: &UserId| {
             let known = self.presence.lock();
-            Here {
+            Heartbeat {
                 user: user.0,
-                chosen: known.people.get(user).and_then(|person| person.chosen.clone()),
+                chosen: known.users.get(user).and_then(|person| person.chosen.clone()),
             }
         };
-        for part in present.chunks(NAMED_MAX) {
-            self.whisper(&Whisper::Here(part.iter().map(here).collect()));
+        for part in present.chunks(USERS_PER_MESSAGE_MAX) {
+            self.gossip(&Gossip::Here(part.iter().map(here).collect()));
         }
     }
 
-    async fn hear_whisper(&self, bytes: &[u8]) {
+    async fn handle_gossip(&self, bytes: &[u8]) {
         // Ignore messages that this build cannot parse. They come from a newer one.
         let Ok(whisper) = serde_json::from_slice(bytes) else {
             return;
         };
         match whisper {
-            Whisper::Typing {
+            Gossip::Typing {
                 room,
                 name,
                 user,
                 typing,
             } => {
                 let data = sse::json(&json!({ "room": name, "user": user, "typing": typing }));
-                self.tell_in_passing(vec![(To::Members(RoomId(room)), "typing", data.into())])
+                self.emit_ephemeral(vec![(Recipients::Members(RoomId(room)), "typing", data.into())])
                     .await;
             }
-            Whisper::WhoFollows(question) => {
-                let answer = self.push.feeds.answer(self.replica.status().node, &question);
-                self.replica.whisper(Whisper::Follow(answer).bytes());
+            Gossip::WhoFollows(question) => {
+                let answer = self.push.feeds.reply(self.replica.status().node, &question);
+                self.replica.whisper(Gossip::Follow(answer).bytes());
             }
-            Whisper::Follow(answer) => self.push.feeds.hear(answer),
-            Whisper::Here(people) => {
+            Gossip::Follow(answer) => self.push.feeds.handle_reply(answer),
+            Gossip::Here(people) => {
                 let now = Instant::now();
                 let changes = {
                     let mut known = self.presence.lock();
-                    people.into_iter().flat_map(|here| known.is_here(here, now)).collect()
+                    people
+                        .into_iter()
+                        .flat_map(|here| known.record_heartbeat(here, now))
+                        .collect()
                 };
-                self.tell_changes(changes).await;
+                self.emit_presence_changes(changes).await;
             }
         }
     }
 
-    async fn tell_changes(&self, changes: Vec<Change>) {
+    async fn emit_presence_changes(&self, changes: Vec<PresenceChange>) {
         let told = changes.into_iter().map(|change| {
-            let to = To::User(change.listener);
-            let written = change.written(self.replica.status().position);
+            let to = Recipients::User(change.listener);
+            let written = change.encode(self.replica.status().position);
             (to, written.event, written.data)
         });
-        self.tell_in_passing(told.collect()).await;
+        self.emit_ephemeral(told.collect()).await;
     }
 
-    async fn tell_in_passing(&self, told: Vec<(To, &'static str, Bytes)>) {
+    async fn emit_ephemeral(&self, told: Vec<(Recipients, &'static str, Bytes)>) {
         if told.is_empty() {
             return;
         }
         if let Some(following) = self.inbox.lock().await.as_mut() {
             for (to, event, data) in told {
-                following.index.tell_in_passing(to, event, data);
+                following.index.emit_ephemeral(to, event, data);
             }
         }
     }
@@ -400,7 +405,7 @@ pub(crate) async fn find(
     }
     names.iter().try_for_each(|name| checks::name("presence", name))?;
     let mut found = Vec::with_capacity(names.len());
-    for part in names.chunks(USERS_FOUND_MAX) {
+    for part in names.chunks(USER_LOOKUP_MAX) {
         let users = FindUsers {
             names: part.to_vec(),
             ids: Vec::new(),
@@ -421,10 +426,10 @@ pub(crate) async fn find(
 /// Handles gossip and announces this node's users until the node shuts down.
 pub(crate) async fn run(app: Weak<App>) {
     let Some(first) = app.upgrade() else { return };
-    let (mut others, mut own) = (first.replica.whispers(), first.presence.own.subscribe());
+    let (mut others, mut own) = (first.replica.whispers(), first.presence.loopback.subscribe());
     let closing = first.closing.clone();
     drop(first);
-    let mut look = tokio::time::interval(LOOK_EVERY);
+    let mut look = tokio::time::interval(SWEEP_INTERVAL);
     let mut said = Instant::now();
     loop {
         let heard = tokio::select! {
@@ -435,16 +440,16 @@ pub(crate) async fn run(app: Weak<App>) {
         };
         let Some(app) = app.upgrade() else { return };
         match heard {
-            Some(Ok(bytes)) => app.hear_whisper(&bytes).await,
+            Some(Ok(bytes)) => app.handle_gossip(&bytes).await,
             // Missed gossip is harmless, because it would have expired within a minute.
             Some(Err(RecvError::Lagged(_))) => {}
             Some(Err(RecvError::Closed)) => return,
             None => {
                 app.push.feeds.sweep(Instant::now());
                 let changes = app.presence.lock().sweep(Instant::now());
-                app.tell_changes(changes).await;
-                if said.elapsed() >= SAY_EVERY {
-                    app.say_who_is_here().await;
+                app.emit_presence_changes(changes).await;
+                if said.elapsed() >= ANNOUNCE_INTERVAL {
+                    app.announce_local_users().await;
                     said = Instant::now();
                 }
             }
@@ -459,49 +464,52 @@ mod tests {
     const ANN: UserId = UserId(1);
     const BOB: UserId = UserId(2);
 
-    fn here(user: UserId, state: Option<(PresenceState, u64)>) -> Here {
-        let chosen = state.map(|(state, at_ms)| Chosen {
+    fn here(user: UserId, state: Option<(PresenceState, u64)>) -> Heartbeat {
+        let chosen = state.map(|(state, at_ms)| UserStatus {
             state,
             status: None,
             at_ms,
         });
-        Here { user: user.0, chosen }
+        Heartbeat { user: user.0, chosen }
     }
 
-    fn states(changes: Vec<Change>) -> Vec<(UserId, PresenceState)> {
+    fn states(changes: Vec<PresenceChange>) -> Vec<(UserId, PresenceState)> {
         changes
             .into_iter()
-            .map(|change| (change.listener, change.shown.0))
+            .map(|change| (change.listener, change.view.0))
             .collect()
     }
 
     #[test]
-    fn whoever_says_nothing_more_is_gone_after_a_while() {
+    fn presence_expires_without_heartbeats() {
         let presence = Presence::new();
         let watch = presence.watch(BOB, vec![(ANN, "ann".to_owned())]);
-        assert_eq!(states(watch.now()), [(BOB, PresenceState::Offline)]);
+        assert_eq!(states(watch.current()), [(BOB, PresenceState::Offline)]);
         let begun = Instant::now();
         let mut known = presence.lock();
         assert_eq!(
-            states(known.is_here(here(ANN, None), begun)),
+            states(known.record_heartbeat(here(ANN, None), begun)),
             [(BOB, PresenceState::Online)]
         );
-        assert!(known.is_here(here(ANN, None), begun).is_empty(), "no change");
-        assert!(known.sweep(begun + LASTS / 2).is_empty());
-        assert_eq!(states(known.sweep(begun + LASTS)), [(BOB, PresenceState::Offline)]);
-        assert!(known.people.is_empty());
+        assert!(known.record_heartbeat(here(ANN, None), begun).is_empty(), "no change");
+        assert!(known.sweep(begun + PRESENCE_TTL / 2).is_empty());
+        assert_eq!(
+            states(known.sweep(begun + PRESENCE_TTL)),
+            [(BOB, PresenceState::Offline)]
+        );
+        assert!(known.users.is_empty());
         drop(known);
         drop(watch);
         assert!(presence.lock().watched.is_empty());
-        assert!(presence.lock().is_here(here(ANN, None), begun).is_empty());
+        assert!(presence.lock().record_heartbeat(here(ANN, None), begun).is_empty());
     }
 
     #[test]
-    fn what_was_chosen_last_counts_whatever_comes_late() {
-        let (mut known, now) = (Known::default(), Instant::now());
-        known.is_here(here(ANN, Some((PresenceState::Away, 7))), now);
-        known.is_here(here(ANN, Some((PresenceState::Online, 5))), now);
-        known.is_here(here(ANN, None), now);
-        assert_eq!(known.people[&ANN].shown(now).0, PresenceState::Away);
+    fn the_latest_status_wins_in_any_arrival_order() {
+        let (mut known, now) = (PresenceTable::default(), Instant::now());
+        known.record_heartbeat(here(ANN, Some((PresenceState::Away, 7))), now);
+        known.record_heartbeat(here(ANN, Some((PresenceState::Online, 5))), now);
+        known.record_heartbeat(here(ANN, None), now);
+        assert_eq!(known.users[&ANN].view(now).0, PresenceState::Away);
     }
 }

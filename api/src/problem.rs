@@ -195,7 +195,7 @@ const DETAIL_BYTES_MAX: usize = 512;
 
 /// Formats a detail and stops at the maximum length. Once escaped, a string from a body can be six times as long as the
 /// body.
-pub(crate) fn cut(detail: impl fmt::Display) -> String {
+pub(crate) fn truncate_detail(detail: impl fmt::Display) -> String {
     struct Cut(String);
 
     impl Write for Cut {
@@ -229,7 +229,7 @@ impl Problem {
     pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
         let mut detail: String = detail.into();
         if detail.len() > DETAIL_BYTES_MAX {
-            detail = cut(detail);
+            detail = truncate_detail(detail);
         }
         let status = kind.row().0;
         let mut headers = Vec::new();
@@ -323,12 +323,12 @@ impl Problem {
     }
 
     /// Prefixes the detail with the part of the request that caused the error.
-    pub(crate) fn about(mut self, part: &str) -> Self {
+    pub(crate) fn with_prefix(mut self, part: &str) -> Self {
         self.detail = format!("{part}: {}", self.detail);
         self
     }
 
-    pub(crate) fn is_about(&self, part: &str) -> bool {
+    pub(crate) fn has_prefix(&self, part: &str) -> bool {
         self.detail
             .strip_prefix(part)
             .is_some_and(|rest| rest.starts_with(": "))
@@ -362,7 +362,7 @@ impl Problem {
     }
 
     /// Returns the code if the state machine or this node refused the request, or `None` for other errors.
-    pub(crate) fn refused_for(&self) -> Option<Code> {
+    pub(crate) fn refusal_code(&self) -> Option<Code> {
         match self.kind {
             Kind::Refused(code) => Some(code),
             _ => None,
@@ -392,7 +392,7 @@ impl Problem {
     }
 
     /// Returns the wire form that HTTP responses and WebSocket frames share.
-    fn written(&mut self, request_id: &str) -> quorate_client::wire::Problem {
+    fn to_wire(&mut self, request_id: &str) -> quorate_client::wire::Problem {
         let (status, code, title, retryable) = self.kind.row();
         quorate_client::wire::Problem {
             type_: format!("urn:quorate:problem:{code}"),
@@ -407,15 +407,15 @@ impl Problem {
     }
 
     /// Converts the error for a WebSocket. Values that HTTP sends in headers become fields.
-    pub(crate) fn into_answer(mut self, request_id: &str) -> Said {
+    pub(crate) fn into_socket_error(mut self, request_id: &str) -> SocketError {
         let header = |wanted: HeaderName| self.headers.iter().find(|(name, _)| *name == wanted);
         let retry_after_s: Option<u64> =
             header(header::RETRY_AFTER).and_then(|(_, value)| value.to_str().ok()?.parse().ok());
-        Said {
+        SocketError {
             position: self.position().map(|position| position.to_string()),
             replayed: header(IDEMPOTENCY_REPLAYED).is_some(),
             problem: SocketProblem {
-                problem: self.written(request_id),
+                problem: self.to_wire(request_id),
                 retry_after_ms: retry_after_s.map(|seconds| seconds * 1000),
             },
         }
@@ -429,7 +429,7 @@ impl Problem {
             response
         } else {
             let body = Written {
-                problem: self.written(request_id),
+                problem: self.to_wire(request_id),
                 oldest: self.oldest,
                 held: self.held,
             };
@@ -463,7 +463,7 @@ impl Problem {
 }
 
 /// An error as it is reported on a WebSocket.
-pub(crate) struct Said {
+pub(crate) struct SocketError {
     pub(crate) problem: SocketProblem,
     /// The position at which the request was refused.
     pub(crate) position: Option<String>,

@@ -10,7 +10,7 @@ pub(crate) enum RateKey {
     User(UserId),
     /// All unauthenticated callers. They are refused later, and must not get a new bucket for each invalid name or
     /// token that they send.
-    Nobody,
+    Anonymous,
     /// The unauthenticated callers at one address. Used to limit slow request bodies.
     Address(IpAddr),
 }

@@ -22,7 +22,7 @@ use http::header::{HeaderName, HeaderValue};
 /// new keys share one bucket. So a flood of invented names slows down new keys, but not existing ones.
 const KEYS_MAX: usize = 50_000;
 /// The table is not swept while it has fewer keys than this.
-const KEYS_KEPT: usize = 1024;
+const SWEEP_KEYS_MIN: usize = 1024;
 /// The minimum interval between sweeps of a full table. A sweep scans the whole table, which takes about 1 ms.
 const SWEEP_EVERY: Duration = Duration::from_secs(1);
 
@@ -78,11 +78,11 @@ impl Verdict {
 }
 
 /// The range of the jitter in `Retry-After`, so that clients that are refused together do not all retry together.
-const SPREAD_S: u64 = 4;
+const JITTER_S: u64 = 4;
 
 /// Returns the seconds for `Retry-After`: `least` plus random jitter.
-pub(crate) fn spread_s(least: u64) -> u64 {
-    least + rand::random_range(0..SPREAD_S)
+pub(crate) fn with_jitter_s(least: u64) -> u64 {
+    least + rand::random_range(0..JITTER_S)
 }
 
 fn whole_seconds(time: Duration) -> u64 {
@@ -117,7 +117,7 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
             keys_max,
             gcra: Gcra::new(quota, Table::new(keys_max), clock),
             sweep: Mutex::new(Sweep {
-                at_keys: KEYS_KEPT.min(keys_max),
+                at_keys: SWEEP_KEYS_MIN.min(keys_max),
                 last: None,
             }),
         }
@@ -168,7 +168,7 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
         }
         self.gcra.retain_recent();
         sweep.last = Some(now);
-        sweep.at_keys = (self.gcra.len() * 2).max(KEYS_KEPT).min(self.keys_max);
+        sweep.at_keys = (self.gcra.len() * 2).max(SWEEP_KEYS_MIN).min(self.keys_max);
     }
 }
 
@@ -330,10 +330,10 @@ mod tests {
     fn a_table_is_swept_as_it_grows() {
         let clock = FakeRelativeClock::default();
         let limiter = RateLimiter::with(rate(1000, 1), KEYS_MAX, clock.clone());
-        for key in 0..20 * KEYS_KEPT {
+        for key in 0..20 * SWEEP_KEYS_MIN {
             limiter.check(&key);
             clock.advance(Duration::from_millis(1));
         }
-        assert!(limiter.gcra.len() <= 2 * KEYS_KEPT, "{}", limiter.gcra.len());
+        assert!(limiter.gcra.len() <= 2 * SWEEP_KEYS_MIN, "{}", limiter.gcra.len());
     }
 }

@@ -9,7 +9,8 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use quorate_search::Search;
 use quorate_state_machine::{
-    Answered, Ask, Asked, Caller, Envelope, Home, Outcome, Position, Query, Question, SpaceId, Topic,
+    AnyQuery, Caller, Envelope, Outcome, PendingQuery, Position, Query, QueryResult, SpaceId, Topic, TypedQuery,
+    WaiterNode,
 };
 use tokio::sync::{broadcast, watch};
 
@@ -20,13 +21,13 @@ pub type SharedReplica = Arc<dyn Replica>;
 pub trait Replica: Send + Sync + 'static {
     /// Proposes the command. If this node is not the leader, it forwards the command to the leader once. `Ok` means
     /// that the command was committed on a majority's disks and applied. Its `Outcome` may still be a refusal.
-    fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<Written, ReplicaError>>;
+    fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>>;
 
     /// Runs the query against this node's state at the requested level. The result is stored in `question`. Callers
     /// should use `ask`.
     fn read<'a>(
         &'a self,
-        question: &'a mut dyn Question,
+        question: &'a mut dyn AnyQuery,
         options: ReadOptions,
     ) -> BoxFuture<'a, Result<(), ReplicaError>>;
 
@@ -81,7 +82,7 @@ pub trait Replica: Send + Sync + 'static {
     /// Starts adding a node or replacing one. Any node forwards this to the leader. Progress is reported in
     /// [`ClusterStatus::changes`]. Repeating a request for a change that is in progress or done returns the same
     /// change.
-    fn add_node(&self, node: NewNode, deadline: Instant) -> BoxFuture<'_, Result<Change, AdminError>>;
+    fn add_node(&self, node: NewNode, deadline: Instant) -> BoxFuture<'_, Result<MembershipChange, AdminError>>;
 
     /// Removes a node, and returns when the removal is committed.
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>>;
@@ -123,13 +124,13 @@ pub trait Replica: Send + Sync + 'static {
 
 impl dyn Replica {
     /// Runs a query against this node's state at the requested level.
-    pub async fn ask<Q: Ask>(
+    pub async fn ask<Q: TypedQuery>(
         &self,
         caller: Caller,
         question: Q,
         options: ReadOptions,
-    ) -> Result<Answered<Q::Answer>, ReplicaError> {
-        let mut asked = Asked::new(Query {
+    ) -> Result<QueryResult<Q::Answer>, ReplicaError> {
+        let mut asked = PendingQuery::new(Query {
             space: SpaceId::MAIN,
             caller,
             question,
@@ -154,7 +155,7 @@ pub struct NewNode {
 
 /// A membership change that is in progress or has recently finished.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Change {
+pub struct MembershipChange {
     pub kind: ChangeKind,
     pub node: u64,
     pub replaces: Option<u64>,
@@ -252,7 +253,7 @@ pub struct WriteOptions {
 }
 
 #[derive(Debug, Clone)]
-pub struct Written {
+pub struct WriteResult {
     pub outcome: Outcome,
     /// The position of the state that the response reflects.
     pub position: Position,
@@ -320,7 +321,7 @@ pub struct NodeStatus {
     /// remaining ttl look shorter, but never longer.
     pub elapsed_ms: u64,
     /// The identity of this run of this node. Waiters that are registered under it are gone when the process exits.
-    pub home: Home,
+    pub home: WaiterNode,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -344,7 +345,7 @@ pub struct ClusterStatus {
     pub failures_tolerated: u64,
     /// The changes that are in progress or have recently finished. They come from the leader, so the list is empty if
     /// there is no leader.
-    pub changes: Vec<Change>,
+    pub changes: Vec<MembershipChange>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use http::header::{self, HeaderName, HeaderValue};
 use quorate_state_machine::{MessageRef, Position};
 use serde::Serialize;
 
-use crate::asking::{Committed, header as position_header};
+use crate::asking::{Committed, position_header};
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION};
 use crate::json::Object;
 use crate::message;
@@ -27,7 +27,7 @@ pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Result<Response
 }
 
 pub(crate) fn object(status: StatusCode, object: Object) -> Response {
-    json_bytes(status, object.end())
+    json_bytes(status, object.finish())
 }
 
 /// Builds a response from JSON that is already encoded.
@@ -74,7 +74,7 @@ pub(crate) fn events(body: Body) -> Response {
 }
 
 /// Builds a 304 response with the same `Cache-Control` as the corresponding 200.
-pub(crate) fn unchanged() -> Response {
+pub(crate) fn not_modified() -> Response {
     empty(StatusCode::NOT_MODIFIED).with(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))
 }
 
@@ -85,7 +85,7 @@ pub(crate) fn empty(status: StatusCode) -> Response {
 }
 
 /// Methods that add common headers to a response.
-pub(crate) trait With: Sized {
+pub(crate) trait ResponseExt: Sized {
     fn with(self, name: HeaderName, value: HeaderValue) -> Self;
 
     fn with_position(self, position: Position) -> Self {
@@ -116,7 +116,7 @@ pub(crate) trait With: Sized {
     }
 }
 
-impl With for Response {
+impl ResponseExt for Response {
     fn with(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.headers_mut().insert(name, value);
         self

@@ -13,17 +13,17 @@ use serde::de::DeserializeOwned;
 
 use crate::app::App;
 use crate::budget::LARGE_BYTES;
-use crate::long_work::Long;
+use crate::long_work::Offload;
 use crate::operation::Operation;
 use crate::params::{Params, number};
-use crate::places::{Class, Place};
+use crate::places::{Class, Permit};
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, WriteOptions};
 use crate::step::Step;
 use crate::{accounts, body, checks, fingerprint, headers, json, percent, token};
 
 /// The maximum time reserved for sending the response. A tenth of the request's time-out is reserved, up to this limit.
-const ANSWER_MARGIN: Duration = Duration::from_millis(50);
+const RESPONSE_MARGIN: Duration = Duration::from_millis(50);
 
 /// A request that has been routed and whose body has been read.
 pub(crate) struct Call {
@@ -36,9 +36,9 @@ pub(crate) struct Call {
     pub(crate) request_id: String,
     /// The request's concurrency permit, or `None` for probes. The lock is held only to replace it, never across an
     /// await.
-    pub(crate) place: Mutex<Option<Place>>,
+    pub(crate) permit: Mutex<Option<Permit>>,
     /// Whether the handler runs on a blocking thread.
-    pub(crate) long: Arc<Long>,
+    pub(crate) offload: Arc<Offload>,
     /// Set if the request is a step of a transaction. The transaction then proposes its command.
     pub(crate) step: Option<Step>,
 }
@@ -49,9 +49,9 @@ pub(crate) struct WriteIntent {
     conditions: Conditions,
     idempotency_key: Option<String>,
     /// A replacement for the body in the idempotency fingerprint, used if the body contains a password.
-    body_stand_in: Option<Bytes>,
+    fingerprint_body: Option<Bytes>,
     /// Whether the node acts as root on behalf of a client that has not signed in yet.
-    is_stranger: bool,
+    is_anonymous: bool,
     options: WriteOptions,
 }
 
@@ -71,12 +71,12 @@ pub(crate) struct SignIn {
 impl Call {
     /// Marks the request as a long poll, which waits for a lock or for new events. Exchanges its permit for one of the
     /// `Wait` class, which it holds until it ends.
-    pub(crate) async fn waiting(&self) -> Result<(), Problem> {
-        let mut waiting = self.app.place(Class::Wait, &self.parts.headers).await?;
+    pub(crate) async fn begin_long_poll(&self) -> Result<(), Problem> {
+        let mut waiting = self.app.acquire_permit(Class::Wait, &self.parts.headers).await?;
         if (body::WAITING_BYTES_MIN..=LARGE_BYTES).contains(&self.body.len()) {
             body::count_waiting(&self.app, &self.parts, self.body.len(), &mut waiting.memory).await?;
         }
-        *self.place.lock().expect("nothing panics while it holds the lock") = Some(waiting);
+        *self.permit.lock().expect("nothing panics while it holds the lock") = Some(waiting);
         Ok(())
     }
 
@@ -138,13 +138,13 @@ impl Call {
 
     /// Like `write_intent`, for a handler that has already parsed the query string to read other parameters.
     pub(crate) fn write_intent_of(&self, params: &Params) -> Result<WriteIntent, Problem> {
-        headers::check_those_of_reads(&self.parts.headers)?;
+        headers::check_read_headers(&self.parts.headers)?;
         Ok(WriteIntent {
             caller: self.app.accounts.caller(&self.parts.headers)?,
             conditions: headers::conditions(&self.parts.headers)?,
             idempotency_key: headers::idempotency_key(&self.parts.headers)?,
-            body_stand_in: None,
-            is_stranger: false,
+            fingerprint_body: None,
+            is_anonymous: false,
             options: WriteOptions {
                 deadline: self.deadline()?,
                 redirect: params.flag("redirect")?,
@@ -159,7 +159,7 @@ impl Call {
             Some("local") => Level::Local,
             Some(_) => return Err(Problem::bad_request("level must be linearizable or local")),
         };
-        headers::check_those_of_writes(&self.parts.headers)?;
+        headers::check_write_headers(&self.parts.headers)?;
         let min_position = headers::position(&self.parts.headers, &crate::header_names::X_MIN_POSITION)?;
         Ok(ReadIntent {
             caller: self.app.accounts.caller(&self.parts.headers)?,
@@ -173,12 +173,12 @@ impl Call {
 
     /// Parses the headers and query string of an ephemeral update, which is not stored. The caller is looked up in this
     /// node's state.
-    pub(crate) fn passing_intent(&self) -> Result<ReadIntent, Problem> {
+    pub(crate) fn ephemeral_intent(&self) -> Result<ReadIntent, Problem> {
         let headers = &self.parts.headers;
         self.params()?;
         headers::no_conditions(headers)?;
         headers::idempotency_key(headers)?;
-        headers::check_those_of_reads(headers)?;
+        headers::check_read_headers(headers)?;
         Ok(ReadIntent {
             caller: self.app.accounts.caller(headers)?,
             options: ReadOptions {
@@ -214,10 +214,10 @@ impl Call {
     pub(crate) async fn admit_sign_in(&self, sign_in: SignIn) -> Result<SignIn, Problem> {
         let SignIn { mut intent, mut read } = sign_in;
         if self.parts.headers.contains_key(header::AUTHORIZATION) {
-            self.check_known(&intent.caller?, intent.options.deadline).await?;
+            self.authenticate(&intent.caller?, intent.options.deadline).await?;
         }
         (intent.caller, read.caller) = (Ok(Caller::Root), Ok(Caller::Root));
-        intent.is_stranger = true;
+        intent.is_anonymous = true;
         Ok(SignIn { intent, read })
     }
 
@@ -263,7 +263,7 @@ pub(crate) fn seq_in_path(what: &str, segment: &str) -> Result<Seq, Problem> {
 /// Returns the deadline for a time-out that starts now, so the time spent receiving a slow body does not count. A small
 /// margin is subtracted so that the response arrives within the time-out.
 pub(crate) fn deadline_within(timeout: Duration) -> Instant {
-    Instant::now() + timeout - (timeout / 10).min(ANSWER_MARGIN)
+    Instant::now() + timeout - (timeout / 10).min(RESPONSE_MARGIN)
 }
 
 impl WriteIntent {
@@ -271,8 +271,8 @@ impl WriteIntent {
         self.caller.clone()
     }
 
-    pub(crate) fn is_stranger(&self) -> bool {
-        self.is_stranger
+    pub(crate) fn is_anonymous(&self) -> bool {
+        self.is_anonymous
     }
 
     pub(crate) fn deadline(&self) -> Instant {
@@ -283,8 +283,8 @@ impl WriteIntent {
         self.idempotency_key.is_some()
     }
 
-    pub(crate) fn set_body_stand_in(&mut self, body: Bytes) {
-        self.body_stand_in = Some(body);
+    pub(crate) fn set_fingerprint_body(&mut self, body: Bytes) {
+        self.fingerprint_body = Some(body);
     }
 
     /// Drops the idempotency key, for a command that takes none.
@@ -297,9 +297,9 @@ impl WriteIntent {
 
     /// Takes the idempotency key from an unauthenticated sign-up. The command is proposed as root, so the key is hashed
     /// with the user name and prefixed to avoid colliding with root's own keys.
-    pub(crate) fn with_key_of(self, stranger: &Self, name: &str) -> Self {
+    pub(crate) fn with_sign_up_key(self, stranger: &Self, name: &str) -> Self {
         let key = stranger.idempotency_key.as_ref();
-        let idempotency_key = key.map(|key| format!("sign-up-{}", token::hex_of(&[name, key])));
+        let idempotency_key = key.map(|key| format!("sign-up-{}", token::hex_digest(&[name, key])));
         Self {
             idempotency_key,
             ..self
@@ -310,7 +310,7 @@ impl WriteIntent {
     /// validation, because 400 takes precedence over 401.
     pub(crate) async fn authenticated(self, call: &Call) -> Result<Self, Problem> {
         let caller = self.caller?;
-        call.check_known(&caller, self.options.deadline).await?;
+        call.authenticate(&caller, self.options.deadline).await?;
         Ok(Self {
             caller: Ok(caller),
             ..self
@@ -324,7 +324,7 @@ impl WriteIntent {
                 path: call.parts.uri.path(),
                 query: call.parts.uri.query(),
                 conditions: &self.conditions,
-                body: self.body_stand_in.as_ref().unwrap_or(&call.body),
+                body: self.fingerprint_body.as_ref().unwrap_or(&call.body),
             };
             Idempotency {
                 key,
@@ -348,7 +348,7 @@ impl ReadIntent {
     /// because 400 takes precedence over 401.
     pub(crate) async fn authenticated(self, call: &Call) -> Result<Self, Problem> {
         let caller = self.caller?;
-        call.check_known(&caller, self.options.deadline).await?;
+        call.authenticate(&caller, self.options.deadline).await?;
         Ok(Self {
             caller: Ok(caller),
             ..self
@@ -360,7 +360,7 @@ impl ReadIntent {
     }
 
     /// Makes the read run as root, for a request that is authorized by something other than its headers.
-    pub(crate) fn of_the_node(self) -> Self {
+    pub(crate) fn into_root(self) -> Self {
         Self {
             caller: Ok(Caller::Root),
             ..self

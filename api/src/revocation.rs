@@ -15,7 +15,7 @@ use crate::{accounts, token};
 
 /// Returns a future that completes as soon as this node applies the end of the caller's session. It never completes for
 /// a caller without a session.
-pub(crate) fn revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
+pub(crate) fn session_ended(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
     let Caller::Session(token) = *caller else {
         return Box::pin(std::future::pending());
     };
@@ -25,7 +25,7 @@ pub(crate) fn revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()>
         loop {
             // Reset the hint before the query. The query sees earlier changes, and later ones wake this loop.
             hints.mark_unchanged();
-            if is_over(&app, Caller::Session(token)).await || hints.changed().await.is_err() {
+            if has_session_ended(&app, Caller::Session(token)).await || hints.changed().await.is_err() {
                 return;
             }
         }
@@ -34,17 +34,17 @@ pub(crate) fn revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()>
 
 /// Returns a future that completes when the request's root token is revoked. `None` if the request has a session token
 /// or no token.
-pub(crate) fn withdrawn(app: &App, headers: &HeaderMap) -> Option<BoxFuture<'static, ()>> {
+pub(crate) fn root_token_revoked(app: &App, headers: &HeaderMap) -> Option<BoxFuture<'static, ()>> {
     let token = accounts::bearer(headers.get(header::AUTHORIZATION)?.to_str().ok()?)?;
     let root = app.accounts.root_token.as_ref()?;
-    if token::has_form(token) && !root.accepts(token) {
+    if token::is_session_token(token) && !root.accepts(token) {
         return None;
     }
-    Some(Box::pin(root.withdrawn(token)))
+    Some(Box::pin(root.revoked(token)))
 }
 
 /// Ends an event stream when its root token is revoked. Other responses end by themselves and are not changed.
-pub(crate) fn until(withdrawn: Option<BoxFuture<'static, ()>>, response: Response) -> Response {
+pub(crate) fn close_stream_on(withdrawn: Option<BoxFuture<'static, ()>>, response: Response) -> Response {
     let media_type = response.headers().get(header::CONTENT_TYPE);
     let is_stream = media_type.is_some_and(|value| value.as_bytes().starts_with(b"text/event-stream"));
     match withdrawn.filter(|_| is_stream) {
@@ -55,7 +55,7 @@ pub(crate) fn until(withdrawn: Option<BoxFuture<'static, ()>>, response: Respons
 
 /// Returns whether the session has ended. Returns false if the node cannot read its own state, because streams detect
 /// that failure themselves.
-async fn is_over(app: &App, caller: Caller) -> bool {
+async fn has_session_ended(app: &App, caller: Caller) -> bool {
     let options = ReadOptions {
         deadline: std::time::Instant::now() + app.limits.request_timeout,
         level: Level::Local,

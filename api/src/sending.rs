@@ -13,19 +13,19 @@ use crate::time::{format_ms, parse_ms};
 
 /// One message or an atomic batch of messages, already checked against the size limits.
 #[derive(Debug)]
-pub(crate) struct Outgoing {
+pub(crate) struct MessagesToSend {
     messages: Vec<BatchPost>,
     batch: bool,
 }
 
-impl Outgoing {
+impl MessagesToSend {
     /// Checks the size of a single message. The size checks (413) run before `into_command` checks the fields (400).
     pub(crate) fn one(post: impl Into<BatchPost>) -> Result<Self, Problem> {
         let message: BatchPost = post.into();
         if message.sender.is_some() || message.sent_at.is_some() {
             return Err(Problem::bad_request("sender and sent_at are allowed only in a batch"));
         }
-        size(&message)?;
+        check_size(&message)?;
         Ok(Self {
             messages: vec![message],
             batch: false,
@@ -36,7 +36,7 @@ impl Outgoing {
     pub(crate) fn batch(batch: PostBatch) -> Result<Self, Problem> {
         let messages: Vec<BatchPost> = batch.messages.0.into_iter().map(|message| message.0).collect();
         checks::batch_size(messages.len())?;
-        messages.iter().try_for_each(size)?;
+        messages.iter().try_for_each(check_size)?;
         Ok(Self { messages, batch: true })
     }
 
@@ -51,7 +51,7 @@ impl Outgoing {
 }
 
 /// Builds the response for a single message.
-pub(crate) fn sent(sent: &Sent) -> wire::Sent {
+pub(crate) fn render_sent(sent: &Sent) -> wire::Sent {
     wire::Sent {
         room: sent.room.clone(),
         seq: sent.seq.0,
@@ -63,7 +63,7 @@ pub(crate) fn sent(sent: &Sent) -> wire::Sent {
 }
 
 /// Builds the response for a batch, which has at least one message.
-pub(crate) fn sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::SentBatch {
+pub(crate) fn render_sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::SentBatch {
     // The seqs may be out of order if some of the messages had already been sent.
     let (first, last) = (seqs.iter().min(), seqs.iter().max());
     wire::SentBatch {
@@ -76,7 +76,7 @@ pub(crate) fn sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::Sen
 }
 
 /// Checks the size limits of one message (413).
-fn size(message: &BatchPost) -> Result<(), Problem> {
+fn check_size(message: &BatchPost) -> Result<(), Problem> {
     checks::text(&message.text)?;
     message.attributes.as_ref().map_or(Ok(()), checks::attributes_size)
 }

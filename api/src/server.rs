@@ -24,12 +24,12 @@ use tower::Service;
 use crate::app::App;
 use crate::audit;
 use crate::config::{ApiConfig, Limits};
-use crate::connection::{Activity, Heard, WatchedBody};
-use crate::metrics::Gauged;
+use crate::connection::{Activity, WatchedBody, WatchedStream};
+use crate::metrics::GaugeGuard;
 use crate::replica::SharedReplica;
 use crate::routes;
-use crate::sign_in::Peer;
-use crate::stall::WatchedWrites;
+use crate::sign_in::RemoteAddr;
+use crate::stall::StallTimeout;
 use crate::tls::ServerTls;
 
 /// The delay before accepting again when the process has run out of file descriptors. Nothing signals when a descriptor
@@ -100,9 +100,9 @@ async fn serve_on(
     let app = App::new(replica, config);
     let server = Server {
         router: routes::build(Arc::clone(&app)),
-        places: Arc::new(Semaphore::new(app.limits.connections_max)),
+        permits: Arc::new(Semaphore::new(app.limits.connections_max)),
         connections: TaskTracker::new(),
-        cut: CancellationToken::new(),
+        force_close: CancellationToken::new(),
         tls,
         app,
     };
@@ -138,7 +138,7 @@ fn keep_alive() -> TcpKeepalive {
 ///
 /// TCP sends no keep-alive probes while data, such as a bookmark, is unacknowledged. Without this time-out, the feed of
 /// a phone that lost its network would stay open for 15 minutes and suppress the user's push notifications.
-fn notice_lost_reader(_socket: &TcpStream) {
+fn set_user_timeout(_socket: &TcpStream) {
     #[cfg(target_os = "linux")]
     if let Err(error) = SockRef::from(_socket).set_tcp_user_timeout(Some(Duration::from_secs(45))) {
         tracing::debug!(%error, "failed to set TCP_USER_TIMEOUT");
@@ -148,16 +148,16 @@ fn notice_lost_reader(_socket: &TcpStream) {
 struct Server {
     app: Arc<App>,
     router: Router,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     connections: TaskTracker,
     /// Closes the connections that are still open after the shutdown grace period.
-    cut: CancellationToken,
+    force_close: CancellationToken,
     tls: Option<Arc<ServerTls>>,
 }
 
 impl Server {
     fn accept(&self, socket: TcpStream, peer: SocketAddr) {
-        let Ok(place) = Arc::clone(&self.places).try_acquire_owned() else {
+        let Ok(place) = Arc::clone(&self.permits).try_acquire_owned() else {
             self.app.metrics.connections_cut.with_label_values(&["too_many"]).inc();
             // Best effort, without waiting: the response fits into the empty socket buffer. A TLS client could not read
             // it, so skip it if TLS is required.
@@ -180,7 +180,7 @@ impl Server {
             self.tls.clone(),
             socket,
             peer,
-            self.cut.clone(),
+            self.force_close.clone(),
             place,
         );
         self.connections.spawn(connection);
@@ -197,7 +197,7 @@ impl Server {
                 connections = self.connections.len(),
                 "closing connections that did not finish in time"
             );
-            self.cut.cancel();
+            self.force_close.cancel();
             self.connections.wait().await;
         }
         tokio::join!(audit::finish(&self.app), self.app.push.finish(), self.app.bus.finish());
@@ -213,14 +213,14 @@ async fn run(
     cut: CancellationToken,
     _place: OwnedSemaphorePermit,
 ) {
-    let _counted = Gauged::new(&app.metrics.connections);
-    let mut socket = WatchedWrites::new(socket, app.limits.write_stall_timeout);
-    let errand = socket.errand();
+    let _counted = GaugeGuard::new(&app.metrics.connections);
+    let mut socket = StallTimeout::new(socket, app.limits.write_stall_timeout);
+    let errand = socket.callback();
     let line = match tls {
         None => Either::Left(socket),
         Some(tls) => {
             let received = tokio::select! {
-                received = tokio::time::timeout(app.limits.header_read_timeout, tls.receive(socket)) => received,
+                received = tokio::time::timeout(app.limits.header_read_timeout, tls.accept(socket)) => received,
                 () = app.closing.cancelled() => return,
             };
             let refused = match received {
@@ -239,26 +239,23 @@ async fn run(
     };
     let activity = Activity::new();
     let upgrade = Upgrade::default();
-    let io = Heard::new(line, Arc::clone(&activity));
+    let io = WatchedStream::new(line, Arc::clone(&activity));
     let service = {
         let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
         service_fn(move |request: http::Request<hyper::body::Incoming>| {
             let at_work = activity.request();
             if request.uri().path() == "/v1/stream" {
-                errand.get_or_init(|| notice_lost_reader);
+                errand.get_or_init(|| set_user_timeout);
             }
             // A router is always ready, so there is no need to call `poll_ready`.
             let mut request = request.map(Body::new);
-            request.extensions_mut().insert(Peer(peer));
+            request.extensions_mut().insert(RemoteAddr(peer));
             request.extensions_mut().insert(upgrade.clone());
             let answered = router.clone().call(request);
             async move {
-                answered.await.map(|answer| {
-                    answer.map(|body| WatchedBody {
-                        body,
-                        _at_work: at_work,
-                    })
-                })
+                answered
+                    .await
+                    .map(|answer| answer.map(|body| WatchedBody { body, _active: at_work }))
             }
         })
     };
@@ -282,7 +279,7 @@ async fn run(
                 connection.as_mut().graceful_shutdown();
             }
             () = cut.cancelled() => return,
-            reason = overdue(&activity, &app.limits) => {
+            reason = wait_for_timeout(&activity, &app.limits) => {
                 app.metrics.connections_cut.with_label_values(&[reason]).inc();
                 return;
             }
@@ -303,7 +300,7 @@ async fn run(
 pub(crate) struct Upgrade(Arc<Mutex<Option<BoxFuture<'static, ()>>>>);
 
 impl Upgrade {
-    pub(crate) fn go_on_with(&self, socket: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn continue_with(&self, socket: impl Future<Output = ()> + Send + 'static) {
         *self.slot() = Some(Box::pin(socket));
     }
 
@@ -318,7 +315,7 @@ impl Upgrade {
 }
 
 /// Waits until the connection has been idle, or a request's headers incomplete, for too long. Returns the reason.
-async fn overdue(activity: &Activity, limits: &Limits) -> &'static str {
+async fn wait_for_timeout(activity: &Activity, limits: &Limits) -> &'static str {
     // A deadline that is set between two checks is noticed at most this late.
     let look = limits.header_read_timeout / 4;
     loop {
@@ -327,7 +324,7 @@ async fn overdue(activity: &Activity, limits: &Limits) -> &'static str {
             Some((deadline, reason)) if deadline <= now => return reason,
             Some((deadline, _)) => tokio::time::sleep_until(deadline.min(now + look)).await,
             // A request is in progress. A stream may last for days, so wait for it to end instead of polling.
-            None => activity.rest().await,
+            None => activity.wait_idle().await,
         }
     }
 }

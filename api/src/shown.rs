@@ -100,7 +100,8 @@ pub(crate) fn lock(full: FullLock, now_ms: u64) -> Object {
 
 /// Returns the holders and the queue of a lock, for a `lock_held` error.
 pub(crate) fn held_by(full: &FullLock, now_ms: u64) -> HeldBy {
-    let raw = |holder: Object| serde_json::from_slice::<Box<RawValue>>(&holder.end()).expect("it was encoded as JSON");
+    let raw =
+        |holder: Object| serde_json::from_slice::<Box<RawValue>>(&holder.finish()).expect("it was encoded as JSON");
     HeldBy {
         holders: holders(full, now_ms).map(raw).collect(),
         queue: queue(full, now_ms),

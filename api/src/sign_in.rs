@@ -10,21 +10,21 @@ use ipnet::IpNet;
 use quorate_state_machine::Code;
 
 use crate::client_address::client_address;
-use crate::operation::Rule;
+use crate::operation::RouteKind;
 use crate::problem::{Kind, Problem};
-use crate::rate_limit::{Rate, RateLimiter, spread_s};
+use crate::rate_limit::{Rate, RateLimiter, with_jitter_s};
 
 pub(crate) const ROUTE: &str = "/v1/sessions";
 /// The route that sets a new password with a reset token. It is limited like a sign-in.
 pub(crate) const PASSWORD_ROUTE: &str = "/v1/users/{user}/password";
 
 /// The routes on which users sign up, if sign-up is open.
-pub(crate) const ACCOUNT_ROUTES: [&str; 2] = ["/v1/users", "/api/users"];
+pub(crate) const SIGN_UP_ROUTES: [&str; 2] = ["/v1/users", "/api/users"];
 
 /// Returns whether the request is a sign-in or a password reset. Such a request has no session and proves its identity
 /// with a secret in the body.
-pub(crate) fn is_one(route: &str, rule: Rule) -> bool {
-    matches!(route, ROUTE | PASSWORD_ROUTE) && matches!(rule, Rule::Write(_))
+pub(crate) fn is_sign_in(route: &str, rule: RouteKind) -> bool {
+    matches!(route, ROUTE | PASSWORD_ROUTE) && matches!(rule, RouteKind::Write(_))
 }
 
 /// The limit per address and user: one attempt a second, with a burst of ten for typos. The address is part of the key,
@@ -36,15 +36,15 @@ const PER_ADDRESS: (u32, u32) = (5, 100);
 
 /// The remote address of a request's connection. It is absent if the router is called without a connection.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Peer(pub(crate) SocketAddr);
+pub(crate) struct RemoteAddr(pub(crate) SocketAddr);
 
-pub(crate) struct SignIns {
+pub(crate) struct SignInLimiter {
     by_user: RateLimiter<(IpAddr, Box<str>)>,
     by_address: RateLimiter<IpAddr>,
     trusted_proxies: Vec<IpNet>,
 }
 
-impl SignIns {
+impl SignInLimiter {
     pub(crate) fn new(trusted_proxies: Vec<IpNet>) -> Self {
         Self {
             by_user: RateLimiter::new(rate(PER_USER)),
@@ -57,7 +57,7 @@ impl SignIns {
     pub(crate) fn check(&self, parts: &Parts, user: &str) -> Result<IpAddr, Problem> {
         let address = address(parts, &self.trusted_proxies);
         // Check the address first, so that a blocked address cannot fill `by_user` with invented user names.
-        let by_address = self.by_address.check(&address).retry_after_s().map(spread_s);
+        let by_address = self.by_address.check(&address).retry_after_s().map(with_jitter_s);
         let by_user = || self.by_user.check(&(address, user.into())).retry_after_s();
         match by_address.or_else(by_user) {
             None => Ok(address),
@@ -81,7 +81,7 @@ fn rate((per_s, burst): (u32, u32)) -> Rate {
 /// Returns the client address to count attempts for. For IPv6 this is the /64 network, because one host can use any
 /// address in it.
 pub(crate) fn address(parts: &Parts, trusted_proxies: &[IpNet]) -> IpAddr {
-    let Some(Peer(peer)) = parts.extensions.get::<Peer>() else {
+    let Some(RemoteAddr(peer)) = parts.extensions.get::<RemoteAddr>() else {
         return IpAddr::V6(Ipv6Addr::UNSPECIFIED);
     };
     match client_address(peer.ip(), &parts.headers, trusted_proxies) {
@@ -98,13 +98,13 @@ mod tests {
         let (mut parts, ()) = http::Request::new(()).into_parts();
         parts
             .extensions
-            .insert(Peer(SocketAddr::new(address.parse().unwrap(), 1)));
+            .insert(RemoteAddr(SocketAddr::new(address.parse().unwrap(), 1)));
         parts
     }
 
     #[test]
-    fn one_user_is_not_locked_out_for_another_or_from_elsewhere() {
-        let sign_ins = SignIns::new(Vec::new());
+    fn the_user_limit_is_per_user_and_address() {
+        let sign_ins = SignInLimiter::new(Vec::new());
         for _ in 0..PER_USER.1 {
             sign_ins.check(&from("10.0.0.1"), "ann").unwrap();
         }
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn people_behind_a_trusted_proxy_are_counted_one_by_one() {
-        let sign_ins = SignIns::new(vec!["10.0.0.0/8".parse().unwrap()]);
+        let sign_ins = SignInLimiter::new(vec!["10.0.0.0/8".parse().unwrap()]);
         let behind = |client: &str| {
             let mut parts = from("10.0.0.1");
             parts.headers.insert("x-forwarded-for", client.parse().unwrap());
@@ -132,8 +132,8 @@ mod tests {
     }
 
     #[test]
-    fn an_address_tries_only_so_many_users() {
-        let sign_ins = SignIns::new(Vec::new());
+    fn attempts_per_address_are_limited_across_users() {
+        let sign_ins = SignInLimiter::new(Vec::new());
         let mut user = (0..).map(|n| format!("user-{n}"));
         let mut try_from = |address: &str| sign_ins.check(&from(address), &user.next().unwrap());
         let refused = (0..2 * PER_ADDRESS.1).filter(|n| try_from(&format!("2001:db8::{n:x}")).is_err());

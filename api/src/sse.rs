@@ -2,7 +2,7 @@
 
 use bytes::BytesMut;
 use quorate_client::wire;
-use quorate_state_machine::{EventBody, Fact, Message, Position, Revision, Room, RoomChange, RoomChangeBody};
+use quorate_state_machine::{EventBody, FieldValue, Message, Position, Revision, Room, RoomChange, RoomChangeBody};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
@@ -11,29 +11,29 @@ use crate::time::format_ms;
 use crate::{message, shown};
 
 /// The data of an event that is not about a message: the room, the revision, and the event's own fields.
-struct Notice<'a> {
+struct EventData<'a> {
     room: &'a str,
     rev: u64,
-    facts: Vec<(&'static str, Fact<'a>)>,
+    facts: Vec<(&'static str, FieldValue<'a>)>,
 }
 
-impl<'a> Notice<'a> {
+impl<'a> EventData<'a> {
     fn new(room: &'a str, rev: u64) -> Self {
         let facts = Vec::new();
         Self { room, rev, facts }
     }
 }
 
-impl Serialize for Notice<'_> {
+impl Serialize for EventData<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(2 + self.facts.len()))?;
         map.serialize_entry("room", self.room)?;
         map.serialize_entry("rev", &self.rev)?;
         for (name, fact) in &self.facts {
             match fact {
-                Fact::Text(text) => map.serialize_entry(name, text)?,
-                Fact::Number(number) => map.serialize_entry(name, number)?,
-                Fact::Flag(flag) => map.serialize_entry(name, flag)?,
+                FieldValue::Text(text) => map.serialize_entry(name, text)?,
+                FieldValue::Number(number) => map.serialize_entry(name, number)?,
+                FieldValue::Flag(flag) => map.serialize_entry(name, flag)?,
             }
         }
         map.end()
@@ -44,23 +44,23 @@ impl Serialize for Notice<'_> {
 pub(crate) fn change(frames: &mut BytesMut, room: &str, change: RoomChange) -> bool {
     let RoomChange { position, body } = change;
     let is_last = matches!(&body, RoomChangeBody::Event(event) if matches!(event.body, EventBody::RoomDeleted));
-    if let Some((event, data)) = told(room, position.revision, body) {
-        written_frame(frames, event, Some(position), &data);
+    if let Some((event, data)) = encode_change(room, position.revision, body) {
+        encoded_frame(frames, event, Some(position), &data);
     }
     is_last
 }
 
 /// Returns the event name and JSON data for a change, or `None` if streams do not report it.
-pub(crate) fn told(room: &str, rev: Revision, body: RoomChangeBody) -> Option<(&'static str, Vec<u8>)> {
+pub(crate) fn encode_change(room: &str, rev: Revision, body: RoomChangeBody) -> Option<(&'static str, Vec<u8>)> {
     Some(match body {
-        RoomChangeBody::Message(message) => ("message", message::message(*message).end()),
+        RoomChangeBody::Message(message) => ("message", message::message(*message).finish()),
         RoomChangeBody::Edited(message) => ("edit", json(&edited(rev, *message))),
         RoomChangeBody::Redacted(message) => ("redact", json(&redacted(rev, *message))),
-        RoomChangeBody::Room(room) => ("room", shown::room(Room { rev, ..*room }).end()),
+        RoomChangeBody::Room(room) => ("room", shown::room(Room { rev, ..*room }).finish()),
         RoomChangeBody::Event(event) => {
             let (name, facts) = event.body.told()?;
             let rev = event.rev.0;
-            (name, json(&Notice { room, rev, facts }))
+            (name, json(&EventData { room, rev, facts }))
         }
     })
 }
@@ -75,15 +75,15 @@ pub(crate) fn bookmark(frames: &mut BytesMut, room: &str, position: Position) {
         frames,
         "bookmark",
         Some(position),
-        &Notice::new(room, position.revision.0),
+        &EventData::new(room, position.revision.0),
     );
 }
 
 /// Appends the event for a deleted room, when the deletion was detected in the state and not from an event.
 pub(crate) fn deleted(frames: &mut BytesMut, room: &str, state: Position) {
-    let notice = Notice {
-        facts: vec![("deleted", Fact::Flag(true))],
-        ..Notice::new(room, state.revision.0)
+    let notice = EventData {
+        facts: vec![("deleted", FieldValue::Flag(true))],
+        ..EventData::new(room, state.revision.0)
     };
     frame(frames, "room", Some(state), &notice);
 }
@@ -91,9 +91,9 @@ pub(crate) fn deleted(frames: &mut BytesMut, room: &str, state: Position) {
 /// Appends an `expired` event. The reader's position is too old to resume from, so the reader must reload with GET.
 pub(crate) fn expired(frames: &mut BytesMut, room: &str, state: Position) {
     let oldest = state.to_string();
-    let notice = Notice {
-        facts: vec![("oldest", Fact::Text(&oldest))],
-        ..Notice::new(room, state.revision.0)
+    let notice = EventData {
+        facts: vec![("oldest", FieldValue::Text(&oldest))],
+        ..EventData::new(room, state.revision.0)
     };
     frame(frames, "expired", None, &notice);
 }
@@ -102,7 +102,7 @@ pub(crate) fn expired(frames: &mut BytesMut, room: &str, state: Position) {
 /// can resume.
 pub(crate) fn slow_consumer(frames: &mut BytesMut, room: &str, last: Option<Position>) {
     let rev = last.map_or(0, |position| position.revision.0);
-    frame(frames, "slow_consumer", last, &Notice::new(room, rev));
+    frame(frames, "slow_consumer", last, &EventData::new(room, rev));
 }
 
 /// Appends a `slow_consumer` event to a feed. `last` is the last position sent, if any, from which the reader can
@@ -118,10 +118,10 @@ pub(crate) fn keep_alive(frames: &mut BytesMut) {
 }
 
 fn frame(frames: &mut BytesMut, event: &str, id: Option<Position>, data: &impl Serialize) {
-    written_frame(frames, event, id, &json(data));
+    encoded_frame(frames, event, id, &json(data));
 }
 
-pub(crate) fn written_frame(frames: &mut BytesMut, event: &str, id: Option<Position>, data: &[u8]) {
+pub(crate) fn encoded_frame(frames: &mut BytesMut, event: &str, id: Option<Position>, data: &[u8]) {
     use std::fmt::Write;
     // Reserve the whole frame. Otherwise the final newlines could double the buffer of a long frame.
     frames.reserve(FRAME_BYTES + data.len());
@@ -143,7 +143,7 @@ fn edited(rev: Revision, message: Message) -> wire::Edited {
         rev: rev.0,
         text: message.text,
         edited_at: message.edited_at_ms.map(format_ms),
-        mentions: message::shown_mentions(message.mentions.0.as_deref()),
+        mentions: message::render_mentions(message.mentions.0.as_deref()),
     }
 }
 

@@ -14,36 +14,36 @@ use crate::config::WRITTEN_BYTES_MIN;
 
 /// The maximum total size of a vectored write that is copied into one buffer. Up to this size, copying is cheaper than
 /// a vectored system call.
-const ONE_PIECE_BYTES_MAX: usize = 2048;
+const COALESCE_BYTES_MAX: usize = 2048;
 
 /// A callback through which a request changes its socket, which only the connection owns. It runs once, at the next
 /// flush.
-pub(crate) type Errand<S> = Arc<OnceLock<fn(&S)>>;
+pub(crate) type SocketCallback<S> = Arc<OnceLock<fn(&S)>>;
 
 /// A socket whose writes fail if they make too little progress for too long.
-pub(crate) struct WatchedWrites<S> {
+pub(crate) struct StallTimeout<S> {
     socket: S,
     write_stall_timeout: Duration,
     /// The stall timer. It runs while a write is blocked.
     stall: Option<Pin<Box<Sleep>>>,
     /// The bytes that the peer has accepted since the stall timer started.
-    taken_bytes: usize,
-    errand: Option<Errand<S>>,
+    written_bytes: usize,
+    callback: Option<SocketCallback<S>>,
 }
 
-impl<S> WatchedWrites<S> {
+impl<S> StallTimeout<S> {
     pub(crate) fn new(socket: S, write_stall_timeout: Duration) -> Self {
         Self {
             socket,
             write_stall_timeout,
             stall: None,
-            taken_bytes: 0,
-            errand: None,
+            written_bytes: 0,
+            callback: None,
         }
     }
 
-    pub(crate) fn errand(&mut self) -> Errand<S> {
-        Arc::clone(self.errand.get_or_insert_default())
+    pub(crate) fn callback(&mut self) -> SocketCallback<S> {
+        Arc::clone(self.callback.get_or_insert_default())
     }
 
     pub(crate) fn get_ref(&self) -> &S {
@@ -51,22 +51,22 @@ impl<S> WatchedWrites<S> {
     }
 
     /// Records that the peer accepted `bytes`, and stops the stall timer once it has accepted enough.
-    fn took(&mut self, bytes: usize) {
+    fn record_written(&mut self, bytes: usize) {
         if self.stall.is_none() {
             return;
         }
-        self.taken_bytes += bytes;
-        if self.taken_bytes >= WRITTEN_BYTES_MIN {
-            self.nothing_waits();
+        self.written_bytes += bytes;
+        if self.written_bytes >= WRITTEN_BYTES_MIN {
+            self.clear_stall();
         }
     }
 
-    fn nothing_waits(&mut self) {
+    fn clear_stall(&mut self) {
         self.stall = None;
-        self.taken_bytes = 0;
+        self.written_bytes = 0;
     }
 
-    fn progress<T>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+    fn check_stall<T>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if polled.is_ready() {
             return polled;
         }
@@ -80,19 +80,19 @@ impl<S> WatchedWrites<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for WatchedWrites<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for StallTimeout<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.socket).poll_read(cx, buf)
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for StallTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.socket).poll_write(cx, buf);
         if let Poll::Ready(Ok(bytes)) = polled {
-            self.took(bytes);
+            self.record_written(bytes);
         }
-        self.progress(cx, polled)
+        self.check_stall(cx, polled)
     }
 
     fn poll_write_vectored(
@@ -101,8 +101,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let bytes: usize = bufs.iter().map(|buf| buf.len()).sum();
-        let polled = if bytes <= ONE_PIECE_BYTES_MAX {
-            let mut piece = [0; ONE_PIECE_BYTES_MAX];
+        let polled = if bytes <= COALESCE_BYTES_MAX {
+            let mut piece = [0; COALESCE_BYTES_MAX];
             let mut rest = piece.as_mut_slice();
             for buf in bufs {
                 let (place, after) = rest.split_at_mut(buf.len());
@@ -114,9 +114,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
             Pin::new(&mut self.socket).poll_write_vectored(cx, bufs)
         };
         if let Poll::Ready(Ok(bytes)) = polled {
-            self.took(bytes);
+            self.record_written(bytes);
         }
-        self.progress(cx, polled)
+        self.check_stall(cx, polled)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -124,21 +124,21 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if let Some(errand) = self.errand.as_ref().and_then(|errand| errand.get()) {
+        if let Some(errand) = self.callback.as_ref().and_then(|errand| errand.get()) {
             errand(&self.socket);
-            self.errand = None;
+            self.callback = None;
         }
         let polled = Pin::new(&mut self.socket).poll_flush(cx);
         if polled.is_ready() {
             // hyper flushes only after it has written all its data, so the stall is over.
-            self.nothing_waits();
+            self.clear_stall();
         }
-        self.progress(cx, polled)
+        self.check_stall(cx, polled)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let polled = Pin::new(&mut self.socket).poll_shutdown(cx);
-        self.progress(cx, polled)
+        self.check_stall(cx, polled)
     }
 }
 
@@ -152,7 +152,7 @@ mod tests {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
         for sizes in [vec![0], vec![1, 0, 2047], vec![2048, 1], vec![300, 5000, 7]] {
             let (ours, mut theirs) = tokio::io::duplex(100);
-            let mut socket = WatchedWrites::new(ours, Duration::from_secs(20));
+            let mut socket = StallTimeout::new(ours, Duration::from_secs(20));
             let pieces: Vec<Vec<u8>> = sizes.iter().zip(1..).map(|(size, piece)| vec![piece; *size]).collect();
             let mut written = pieces.concat();
             let whole = written.clone();
@@ -176,7 +176,7 @@ mod tests {
     async fn a_write_that_stalls_fails() {
         use tokio::io::AsyncWriteExt;
         let (ours, _theirs) = tokio::io::duplex(16);
-        let mut socket = WatchedWrites::new(ours, Duration::from_millis(10));
+        let mut socket = StallTimeout::new(ours, Duration::from_millis(10));
         socket.write_all(&[0; 16]).await.unwrap();
         let stalled = tokio::time::timeout(Duration::from_secs(20), socket.write_all(&[0; 1])).await;
         let error = stalled.expect("the write fails before the time-out").unwrap_err();
@@ -184,11 +184,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_peer_that_takes_a_little_now_and_then_is_cut() {
+    async fn a_peer_that_reads_too_slowly_times_out() {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
         let (ours, mut theirs) = tokio::io::duplex(16);
         let stall = Duration::from_millis(200);
-        let mut socket = WatchedWrites::new(ours, stall);
+        let mut socket = StallTimeout::new(ours, stall);
         let slow = async {
             let mut piece = [0; 16];
             loop {
@@ -204,10 +204,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_time_of_a_stall_ends_when_all_is_written() {
+    async fn a_flush_stops_the_stall_timer() {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
         let (ours, mut theirs) = tokio::io::duplex(16);
-        let mut socket = WatchedWrites::new(ours, Duration::from_secs(20));
+        let mut socket = StallTimeout::new(ours, Duration::from_secs(20));
         let mut piece = [0; 32];
         let (written, read) = tokio::join!(socket.write_all(&[0; 32]), theirs.read_exact(&mut piece));
         written.unwrap();

@@ -17,33 +17,33 @@ use tokio::sync::oneshot;
 use crate::asking::Committed;
 use crate::header_names::{REQUEST_TIMEOUT_MS, X_USER};
 use crate::json::bodies::TxnOperation;
-use crate::operation::{BodyRule, Operation, Rule};
+use crate::operation::{BodyKind, Operation, RouteKind};
 use crate::problem::Problem;
 use crate::request::Call;
 
-type Handling = BoxFuture<'static, Result<Response, Problem>>;
+type HandlerFuture = BoxFuture<'static, Result<Response, Problem>>;
 type Outcome = Result<Committed<Done>, Problem>;
 
 /// A route that may be used in a transaction.
 pub(crate) struct Route {
     operation: Arc<Operation>,
-    handler: Box<dyn Fn(Call) -> Handling + Send + Sync>,
+    handler: Box<dyn Fn(Call) -> HandlerFuture + Send + Sync>,
 }
 
 /// The handler's end of the channel to its transaction.
 pub(crate) struct Step {
     /// Locked only to take the sender out, never across an await.
-    way: Mutex<Option<oneshot::Sender<Handed>>>,
+    sender: Mutex<Option<oneshot::Sender<Submitted>>>,
 }
 
-struct Handed {
+struct Submitted {
     command: Command,
     outcome: oneshot::Sender<Outcome>,
 }
 
 /// A handler that has passed its command to the transaction and waits for the outcome. Dropping it cancels the handler.
-pub(crate) struct Paused {
-    handling: Handling,
+pub(crate) struct PausedHandler {
+    handler: HandlerFuture,
     outcome: oneshot::Sender<Outcome>,
 }
 
@@ -59,7 +59,7 @@ impl Route {
         }
     }
 
-    fn fits(&self, method: &str, path: &str) -> bool {
+    fn matches(&self, method: &str, path: &str) -> bool {
         let (pattern, path) = (self.operation.path.split('/'), path.split('/'));
         self.operation.method == method
             && pattern.clone().count() == path.clone().count()
@@ -78,8 +78,10 @@ impl Route {
         step: Step,
     ) -> Result<Call, Problem> {
         let body = match (self.operation.rule, body) {
-            (Rule::Write(BodyRule::Unused), Some(_)) => return Err(Problem::bad_request("this operation has no body")),
-            (Rule::Write(BodyRule::Json | BodyRule::MergePatch), None) => {
+            (RouteKind::Write(BodyKind::Unused), Some(_)) => {
+                return Err(Problem::bad_request("this operation has no body"));
+            }
+            (RouteKind::Write(BodyKind::Json | BodyKind::MergePatch), None) => {
                 return Err(Problem::bad_request("this operation needs a body"));
             }
             (_, body) => body.map_or(Bytes::new(), |body| String::from(Box::<str>::from(body)).into()),
@@ -97,8 +99,8 @@ impl Route {
             parts,
             body,
             request_id: whole.request_id.clone(),
-            place: Mutex::default(),
-            long: Arc::clone(&whole.long),
+            permit: Mutex::default(),
+            offload: Arc::clone(&whole.offload),
             step: Some(step),
         })
     }
@@ -109,7 +111,7 @@ pub(crate) async fn begin(
     routes: &[Route],
     whole: &Call,
     operation: TxnOperation,
-) -> Result<(Command, Paused), Problem> {
+) -> Result<(Command, PausedHandler), Problem> {
     let (method, path, body) = (operation.method.as_str(), &operation.path, operation.body);
     // Compare the result with the input, because the parser would silently drop a fragment.
     let target = path
@@ -117,45 +119,51 @@ pub(crate) async fn begin(
         .ok()
         .filter(|target| target.as_str() == path);
     let target = target.ok_or_else(|| Problem::bad_request("path must be percent-encoded, as in a URL"))?;
-    let route = routes.iter().find(|route| route.fits(method, target.path()));
+    let route = routes.iter().find(|route| route.matches(method, target.path()));
     let route =
         route.ok_or_else(|| Problem::bad_request(format!("{method} on this path is not allowed in a transaction")))?;
     let (way, handed) = oneshot::channel();
     let step = Step {
-        way: Mutex::new(Some(way)),
+        sender: Mutex::new(Some(way)),
     };
     let mut handling = (route.handler)(route.call(whole, target, body, step)?);
     tokio::select! {
         biased;
-        ended = &mut handling => Err(ended.err().unwrap_or_else(defect)),
+        ended = &mut handling => Err(ended.err().unwrap_or_else(internal_error)),
         handed = handed => {
-            let Handed { command, outcome } = handed.map_err(|_| defect())?;
-            Ok((command, Paused { handling, outcome }))
+            let Submitted { command, outcome } = handed.map_err(|_| internal_error())?;
+            Ok((command, PausedHandler { handler: handling, outcome }))
         }
     }
 }
 
-impl Paused {
+impl PausedHandler {
     /// Resumes the handler with `outcome` and returns the operation's response.
     pub(crate) async fn finish(self, outcome: Outcome) -> Result<Response, Problem> {
-        self.outcome.send(outcome).map_err(|_| defect())?;
-        self.handling.await
+        self.outcome.send(outcome).map_err(|_| internal_error())?;
+        self.handler.await
     }
 }
 
 impl Step {
-    pub(crate) async fn hand_over(&self, command: Command) -> Outcome {
-        let way = self.way.lock().expect("nothing panics while it holds the lock").take();
+    pub(crate) async fn submit(&self, command: Command) -> Outcome {
+        let way = self
+            .sender
+            .lock()
+            .expect("nothing panics while it holds the lock")
+            .take();
         let (outcome, decided) = oneshot::channel();
-        let handed = Handed { command, outcome };
-        way.ok_or_else(defect)?.send(handed).map_err(|_| defect())?;
-        decided.await.map_err(|_| defect())?
+        let handed = Submitted { command, outcome };
+        way.ok_or_else(internal_error)?
+            .send(handed)
+            .map_err(|_| internal_error())?;
+        decided.await.map_err(|_| internal_error())?
     }
 }
 
 impl Call {
     /// Fails with 400 if this call is a step of a transaction. `what` names the feature that is not allowed there.
-    pub(crate) fn only_alone(&self, what: &str) -> Result<(), Problem> {
+    pub(crate) fn refuse_in_transaction(&self, what: &str) -> Result<(), Problem> {
         match self.step {
             Some(_) => Err(Problem::bad_request(format!("{what} is not allowed in a transaction"))),
             None => Ok(()),
@@ -163,6 +171,6 @@ impl Call {
     }
 }
 
-fn defect() -> Problem {
+fn internal_error() -> Problem {
     Problem::internal("an operation of a transaction did not write exactly once", false)
 }

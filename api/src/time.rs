@@ -7,7 +7,7 @@ use jiff::tz::Offset;
 pub(crate) struct Rfc3339([u8; 24]);
 
 impl Rfc3339 {
-    pub(crate) fn of_ms(ms: u64) -> Self {
+    pub(crate) fn from_ms(ms: u64) -> Self {
         let timestamp = i64::try_from(ms)
             .ok()
             .and_then(|ms| Timestamp::from_millisecond(ms).ok())
@@ -42,7 +42,7 @@ impl Rfc3339 {
 
 /// Formats milliseconds since 1970 as an RFC 3339 string.
 pub(crate) fn format_ms(ms: u64) -> String {
-    Rfc3339::of_ms(ms).as_str().to_owned()
+    Rfc3339::from_ms(ms).as_str().to_owned()
 }
 
 /// Parses an RFC 3339 time with any offset into milliseconds since 1970 (negative for earlier times). Digits beyond
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_go_there_and_back() {
+    fn times_round_trip() {
         assert_eq!(format_ms(0), "1970-01-01T00:00:00.000Z");
         assert_eq!(format_ms(1_767_225_600_123), "2026-01-01T00:00:00.123Z");
         assert_eq!(parse_ms("2026-01-01T00:00:00.123Z"), Some(1_767_225_600_123));

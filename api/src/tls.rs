@@ -17,16 +17,18 @@ use std::time::Duration;
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-pub use certificate::{Facts, certified, check_host, facts, facts_of_chain, for_clients};
+pub use certificate::{
+    CertificateInfo, certificate_info, certified_key, chain_info, check_host, load_client_port_certificate,
+};
 pub use door::ServerTls;
-pub use live::{ENDS_SOON_S, Live, Made};
+pub use live::{EXPIRY_WARNING_S, Loaded, Reloading};
 
 /// The first byte of a TLS connection, which marks a handshake record. Neither HTTP nor the peer protocol starts with
 /// this byte.
-pub const FIRST_BYTE: u8 = 0x16;
+pub const HANDSHAKE_RECORD_TYPE: u8 = 0x16;
 
 /// How long a refused connection stays open, so that the other side can read the reason.
-const PART_WITHIN: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The paths of a certificate file and its key file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,12 +102,12 @@ impl TlsMetrics {
 
 /// Closes a refused connection so that the other side can still read the last bytes written to it. The input is drained
 /// first, because closing a socket with unread input resets the connection and may discard those bytes.
-pub async fn part(mut io: impl AsyncRead + AsyncWrite + Unpin) {
+pub async fn close_gracefully(mut io: impl AsyncRead + AsyncWrite + Unpin) {
     let parting = async {
         let _ = io.shutdown().await;
         let mut unread = [0; 1024];
         while io.read(&mut unread).await.is_ok_and(|bytes| bytes > 0) {}
     };
     // Drop the connection if the other side keeps sending.
-    let _ = tokio::time::timeout(PART_WITHIN, parting).await;
+    let _ = tokio::time::timeout(CLOSE_TIMEOUT, parting).await;
 }

@@ -36,7 +36,7 @@ fn with_prefix(prefix: &str) -> String {
 }
 
 /// Returns whether `token` has the format of a session token. Other strings can be rejected without a lookup.
-pub(crate) fn has_form(token: &str) -> bool {
+pub(crate) fn is_session_token(token: &str) -> bool {
     token
         .strip_prefix(PREFIX)
         .is_some_and(|hex| hex.len() == 2 * BYTES && hex.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f')))
@@ -48,7 +48,7 @@ pub(crate) fn hash(token: &str) -> TokenHash {
 }
 
 /// Returns a hex digest of `words`. It does not reveal the words, and different lists give different digests.
-pub(crate) fn hex_of(words: &[&str]) -> String {
+pub(crate) fn hex_digest(words: &[&str]) -> String {
     let mut hash = Blake2b256::new();
     for word in words {
         hash.update((word.len() as u64).to_be_bytes());
@@ -110,7 +110,7 @@ impl RootToken {
     }
 
     /// Waits until `token` stops being accepted. Used to close streams and sockets that were opened with it.
-    pub fn withdrawn(&self, token: &str) -> impl Future<Output = ()> + Send + use<> {
+    pub fn revoked(&self, token: &str) -> impl Future<Output = ()> + Send + use<> {
         let (hash, accepted) = (CtOutput::new(Blake2b256::digest(token)), Arc::clone(&self.accepted));
         async move {
             // This future holds the sender, so the wait cannot fail.
@@ -138,9 +138,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_are_new_each_time_and_have_a_form() {
+    fn tokens_are_unique_and_well_formed() {
         let (a, b) = (new(), new());
-        assert!(has_form(&a) && a.len() == 68, "{a}");
+        assert!(is_session_token(&a) && a.len() == 68, "{a}");
         assert_ne!(a, b);
         for other in [
             "",
@@ -151,7 +151,7 @@ mod tests {
             &a.to_uppercase(),
             &a.replace("qst_", "abc_"),
         ] {
-            assert!(!has_form(other), "{other}");
+            assert!(!is_session_token(other), "{other}");
         }
     }
 
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn root_tokens_are_replaced_for_all_clones_with_a_time_in_which_both_count() {
+    fn root_token_rotation_overlaps_and_reaches_all_clones() {
         use futures::FutureExt;
 
         let [old, new] = ["o", "n"].map(|letter| RootToken::new(&letter.repeat(32)).unwrap());
@@ -173,7 +173,7 @@ mod tests {
         assert_eq!(counting(), [true, false]);
         old.accept_only(&[old.clone(), new.clone()]);
         assert_eq!(counting(), [true, true]);
-        let mut ends = [&old, &new].map(|token| Box::pin(node.withdrawn(token.text())));
+        let mut ends = [&old, &new].map(|token| Box::pin(node.revoked(token.text())));
         assert!(ends.iter_mut().all(|end| end.now_or_never().is_none()));
         old.accept_only(std::slice::from_ref(&new));
         assert_eq!(counting(), [false, true]);

@@ -19,7 +19,7 @@ pub fn characters(text: &str) -> impl Iterator<Item = (char, bool)> {
     let mut rest = text.chars();
     std::iter::from_fn(move || {
         let c = rest.next()?;
-        let unseen = is_invisible(c) && !belongs(before, c, rest.clone());
+        let unseen = is_invisible(c) && !is_legitimate(before, c, rest.clone());
         if !unseen {
             before = Some(c);
         }
@@ -36,7 +36,7 @@ fn is_invisible(c: char) -> bool {
 
 /// Returns whether the invisible character `c` is legitimate here. Some scripts and emoji need such characters, because
 /// they change how the text is displayed.
-fn belongs(before: Option<char>, c: char, mut rest: Chars<'_>) -> bool {
+fn is_legitimate(before: Option<char>, c: char, mut rest: Chars<'_>) -> bool {
     let Some(before) = before else {
         return false;
     };
@@ -44,8 +44,8 @@ fn belongs(before: Option<char>, c: char, mut rest: Chars<'_>) -> bool {
     match c {
         // Joiners, as used in Persian or Hindi. After a virama they may also end a word (RFC 5892, appendix A).
         '\u{200c}' | '\u{200d}' => {
-            let in_word = is_of_word(before) && after.is_some_and(is_of_word);
-            let in_emoji = c == '\u{200d}' && is_of_emoji(before) && after.is_some_and(is::<ExtendedPictographic>);
+            let in_word = is_word_char(before) && after.is_some_and(is_word_char);
+            let in_emoji = c == '\u{200d}' && is_emoji_char(before) && after.is_some_and(is::<ExtendedPictographic>);
             in_word || in_emoji || canonical_combining_class(before) == VIRAMA
         }
         '\u{fe0e}' | '\u{fe0f}' if before.is_ascii() => after == Some(KEYCAP),
@@ -60,11 +60,11 @@ fn belongs(before: Option<char>, c: char, mut rest: Chars<'_>) -> bool {
     }
 }
 
-fn is_of_word(c: char) -> bool {
+fn is_word_char(c: char) -> bool {
     c.is_alphabetic() || is_combining_mark(c) && !is::<DefaultIgnorableCodePoint>(c)
 }
 
-fn is_of_emoji(c: char) -> bool {
+fn is_emoji_char(c: char) -> bool {
     !c.is_ascii() && is::<Emoji>(c) || matches!(c, '\u{fe0f}' | END_OF_TAGS)
 }
 
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_sees_is_found() {
+    fn invisible_characters_are_flagged() {
         for c in [
             '\u{ad}',
             '\u{34f}',

@@ -9,26 +9,26 @@ use quorate_state_machine::{
 };
 
 use crate::app::App;
-use crate::asking::{latest, position_of};
+use crate::asking::{deadline_with_slack, position_of};
 use crate::feed;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::request::Call;
-use crate::revocation::revoked;
+use crate::revocation::session_ended;
 
 /// The delay before retrying a failed read or write of a wait.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// How long the node keeps trying to abandon a wait. A new leader is normally elected much sooner. If all attempts
 /// fail, the wait ends at its deadline, and a lock granted in the meantime expires after its ttl.
-const GIVE_UP_WITHIN: Duration = Duration::from_secs(10);
+const ABANDON_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time-out of a single attempt to abandon a wait.
-const GIVE_UP_ATTEMPT: Duration = Duration::from_secs(2);
+const ABANDON_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay before abandoning a wait whose outcome was reported as unknown, if the request has an idempotency key. A
 /// retry with that key within this time takes over the wait.
 const KEY_GRACE: Duration = Duration::from_secs(2);
 
 /// How long after its deadline a forwarded request may still reach the log, for example because it was delayed in a
 /// buffer. A leader that stalls for longer than this loses its leadership.
-const ON_ITS_WAY: Duration = Duration::from_secs(2);
+const IN_TRANSIT_MAX: Duration = Duration::from_secs(2);
 
 /// A request for a lock on this node. If it is dropped before the client has a response, because the connection closed,
 /// the wait is abandoned. This never affects a retry: a wait that was requested again with the same idempotency key
@@ -42,9 +42,9 @@ pub(crate) struct Waiter {
     /// The revision at which the wait began, once it is known.
     since: Option<Revision>,
     /// The time until which the request may still reach the log.
-    on_its_way_until: Instant,
+    in_transit_until: Instant,
     /// Whether the client has no response yet.
-    waits: bool,
+    is_waiting: bool,
 }
 
 impl Waiter {
@@ -56,8 +56,8 @@ impl Waiter {
             request_id: call.request_id.clone(),
             has_key,
             since: None,
-            on_its_way_until: deadline + ON_ITS_WAY,
-            waits: true,
+            in_transit_until: deadline + IN_TRANSIT_MAX,
+            is_waiting: true,
         }
     }
 
@@ -66,36 +66,36 @@ impl Waiter {
     }
 
     /// Records the revision at which the wait began.
-    pub(crate) fn waits_since(&mut self, since: Revision) {
+    pub(crate) fn set_since(&mut self, since: Revision) {
         self.since = Some(since);
     }
 
     /// Records that the client gets a definite response, so the wait need not be abandoned.
     pub(crate) fn answered(mut self) {
-        self.waits = false;
+        self.is_waiting = false;
     }
 
     /// Records that the client is told that the outcome is unknown. Abandons the wait, after a grace period if the
     /// request has an idempotency key.
-    pub(crate) fn unsettled(mut self) {
-        self.waits = false;
-        self.give_up_after(if self.has_key { KEY_GRACE } else { Duration::ZERO });
+    pub(crate) fn outcome_unknown(mut self) {
+        self.is_waiting = false;
+        self.abandon_after(if self.has_key { KEY_GRACE } else { Duration::ZERO });
     }
 
     /// Records that the client is told that the node is shutting down.
     ///
     /// With an idempotency key, the client can continue on another node and keep its place in the queue, so the wait is
     /// not abandoned. The leader eventually drops the remaining waiters of a node that is gone.
-    pub(crate) fn node_goes(mut self) {
-        self.waits = false;
+    pub(crate) fn node_shutting_down(mut self) {
+        self.is_waiting = false;
         if !self.has_key {
-            self.give_up_after(Duration::ZERO);
+            self.abandon_after(Duration::ZERO);
         }
     }
 
     /// Abandons the wait after `grace`, in a separate task. Each request spawns at most one, and it ends within
     /// seconds.
-    fn give_up_after(&self, grace: Duration) {
+    fn abandon_after(&self, grace: Duration) {
         // If there is no runtime, the process is exiting.
         let Ok(runtime) = tokio::runtime::Handle::try_current() else {
             return;
@@ -115,16 +115,16 @@ impl Waiter {
         };
         // A request that is not known to be in the log may still arrive there later, over another connection. In that
         // case abandon it a second time, once it can no longer be in transit.
-        let again_at = self.since.is_none().then_some(self.on_its_way_until);
+        let again_at = self.since.is_none().then_some(self.in_transit_until);
         let app = Arc::clone(&self.app);
         runtime.spawn(async move {
             if !grace.is_zero() {
                 tokio::time::sleep(grace).await;
             }
-            give_up(&app, envelope.clone()).await;
+            abandon(&app, envelope.clone()).await;
             if let Some(until) = again_at {
                 tokio::time::sleep_until(until.into()).await;
-                give_up(&app, envelope).await;
+                abandon(&app, envelope).await;
             }
         });
     }
@@ -132,23 +132,23 @@ impl Waiter {
 
 impl Drop for Waiter {
     fn drop(&mut self) {
-        if self.waits {
-            self.give_up_after(Duration::ZERO);
+        if self.is_waiting {
+            self.abandon_after(Duration::ZERO);
         }
     }
 }
 
 /// Proposes the abandon command until it succeeds or times out. Retrying is safe, because abandoning a wait twice, or
 /// one that never existed, changes nothing.
-async fn give_up(app: &App, envelope: Envelope) {
-    let until = Instant::now() + GIVE_UP_WITHIN;
+async fn abandon(app: &App, envelope: Envelope) {
+    let until = Instant::now() + ABANDON_TIMEOUT;
     loop {
         let options = WriteOptions {
-            deadline: until.min(Instant::now() + GIVE_UP_ATTEMPT),
+            deadline: until.min(Instant::now() + ABANDON_ATTEMPT_TIMEOUT),
             redirect: false,
         };
         let proposed = app.replica.write(envelope.clone(), options);
-        let error = match tokio::time::timeout_at(latest(options.deadline), proposed).await {
+        let error = match tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed).await {
             Ok(Ok(_)) => return,
             // The leader drops the waiters of a node that is gone.
             Ok(Err(ReplicaError::ShuttingDown)) => return,
@@ -165,39 +165,39 @@ async fn give_up(app: &App, envelope: Envelope) {
 }
 
 /// How a wait ended.
-pub(crate) enum Ended {
+pub(crate) enum WaitEnd {
     Decided {
-        wait: Decided,
+        wait: WaitOutcome,
         /// The position of the state in which the outcome was read.
         position: Position,
     },
     /// The outcome was not known by the deadline.
-    OutOfTime,
+    TimedOut,
     ShuttingDown,
     /// The session that made the request has ended.
     Revoked,
 }
 
-pub(crate) enum Decided {
+pub(crate) enum WaitOutcome {
     Granted {
         token: u64,
         /// The expiry time on the replicated clock.
         expires_ms: u64,
     },
-    Over,
+    NotGranted,
 }
 
 /// Watches a wait until it ends. The wait must exist in the state at `position`.
-pub(crate) async fn follow(
+pub(crate) async fn wait_for_outcome(
     app: &Arc<App>,
     caller: &Caller,
     lock: LockId,
     since: Revision,
     position: Position,
     deadline: Instant,
-) -> Ended {
+) -> WaitEnd {
     let mut shutdown = feed::shutdown(app);
-    let mut revoked = revoked(app, caller);
+    let mut revoked = session_ended(app, caller);
     let mut hints = app.replica.watch(Topic::Lock(lock));
     loop {
         // Reset the hint before the query. The query sees earlier changes, and later changes wake this task.
@@ -211,37 +211,37 @@ pub(crate) async fn follow(
         };
         let answered = tokio::select! {
             answered = app.replica.ask(Caller::Root, GetWait { lock, since }, options) => answered,
-            () = &mut shutdown => return Ended::ShuttingDown,
-            () = &mut revoked => return Ended::Revoked,
-            () = tokio::time::sleep_until(deadline.into()) => return Ended::OutOfTime,
+            () = &mut shutdown => return WaitEnd::ShuttingDown,
+            () = &mut revoked => return WaitEnd::Revoked,
+            () = tokio::time::sleep_until(deadline.into()) => return WaitEnd::TimedOut,
         };
         let again = match answered {
             Ok(answered) => {
                 let position = position_of(&answered);
                 let wait = match answered.answer {
                     Ok(LockWait::Waiting) => None,
-                    Ok(LockWait::Granted { token, expires_ms }) => Some(Decided::Granted {
+                    Ok(LockWait::Granted { token, expires_ms }) => Some(WaitOutcome::Granted {
                         token: token.0,
                         expires_ms,
                     }),
-                    Ok(LockWait::Over) => Some(Decided::Over),
+                    Ok(LockWait::Over) => Some(WaitOutcome::NotGranted),
                     // Not expected, because this query is never refused for root.
-                    Err(_) => return Ended::OutOfTime,
+                    Err(_) => return WaitEnd::TimedOut,
                 };
                 if let Some(wait) = wait {
-                    return Ended::Decided { wait, position };
+                    return WaitEnd::Decided { wait, position };
                 }
                 deadline
             }
-            Err(ReplicaError::ShuttingDown) => return Ended::ShuttingDown,
-            Err(ReplicaError::PositionExpired) => return Ended::OutOfTime,
+            Err(ReplicaError::ShuttingDown) => return WaitEnd::ShuttingDown,
+            Err(ReplicaError::PositionExpired) => return WaitEnd::TimedOut,
             Err(_) => deadline.min(Instant::now() + RETRY_AFTER),
         };
         tokio::select! {
-            hint = hints.changed() => if hint.is_err() { return Ended::ShuttingDown },
-            () = tokio::time::sleep_until(again.into()) => if again >= deadline { return Ended::OutOfTime },
-            () = &mut shutdown => return Ended::ShuttingDown,
-            () = &mut revoked => return Ended::Revoked,
+            hint = hints.changed() => if hint.is_err() { return WaitEnd::ShuttingDown },
+            () = tokio::time::sleep_until(again.into()) => if again >= deadline { return WaitEnd::TimedOut },
+            () = &mut shutdown => return WaitEnd::ShuttingDown,
+            () = &mut revoked => return WaitEnd::Revoked,
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use futures::future::BoxFuture;
-use quorate_state_machine::{Ask, Caller, Code, Position, Topic};
+use quorate_state_machine::{Caller, Code, Position, Topic, TypedQuery};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -18,12 +18,12 @@ use crate::feed::{self, End};
 use crate::places::Class;
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, ReplicaError};
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, ReadIntent, deadline_within};
 use crate::sse;
 
 /// The OpenAPI description of such a stream.
-pub(crate) const ABOUT: &str = "Server-Sent Events. Sends the current state at once, and again after each change. \
+pub(crate) const DESCRIPTION: &str = "Server-Sent Events. Sends the current state at once, and again after each change. \
     Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.";
 
 /// The delay before a stream retries a read that the node could not serve.
@@ -36,7 +36,7 @@ pub(crate) struct Watch {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Woken {
+pub(crate) enum WakeReason {
     Hint,
     Time,
     /// The node is shutting down, or the caller's session has ended.
@@ -49,29 +49,29 @@ impl Watch {
         hints.mark_unchanged();
         Self {
             hints,
-            end: feed::end(app, caller),
+            end: feed::shutdown_or_revoked(app, caller),
         }
     }
 
-    /// Waits for a hint, the time `until`, or the end. Must not be called again after [`Woken::End`].
-    pub(crate) async fn wait(&mut self, until: Instant) -> Woken {
+    /// Waits for a hint, the time `until`, or the end. Must not be called again after [`WakeReason::End`].
+    pub(crate) async fn wait(&mut self, until: Instant) -> WakeReason {
         tokio::select! {
             biased;
-            () = &mut self.end => Woken::End,
-            () = tokio::time::sleep_until(until) => Woken::Time,
-            hint = self.hints.changed() => hint.map_or(Woken::End, |()| Woken::Hint),
+            () = &mut self.end => WakeReason::End,
+            () = tokio::time::sleep_until(until) => WakeReason::Time,
+            hint = self.hints.changed() => hint.map_or(WakeReason::End, |()| WakeReason::Hint),
         }
     }
 }
 
 /// The object that a stream watches.
-pub(crate) struct Subject<Q: Ask> {
+pub(crate) struct Subject<Q: TypedQuery> {
     pub(crate) topic: Topic,
-    pub(crate) question: Q,
+    pub(crate) query: Q,
     /// The name of the stream's events.
     pub(crate) event: &'static str,
     /// Returns the revision and the JSON of a query result, given the time on the replicated clock.
-    pub(crate) shown: fn(Q::Answer, u64) -> (u64, Vec<u8>),
+    pub(crate) render: fn(Q::Answer, u64) -> (u64, Vec<u8>),
     /// The JSON to send while the object does not exist. `None` if the query always finds it.
     pub(crate) absent: Option<Vec<u8>>,
 }
@@ -79,27 +79,27 @@ pub(crate) struct Subject<Q: Ask> {
 /// Streams the subject as Server-Sent Events: the current state at once, and again whenever its revision changes.
 pub(crate) async fn stream<Q>(call: &Call, intent: ReadIntent, subject: Subject<Q>) -> Result<Response, Problem>
 where
-    Q: Ask + Clone + Send + Sync + 'static,
+    Q: TypedQuery + Clone + Send + Sync + 'static,
     Q::Answer: Send,
 {
     let (app, caller, level) = (Arc::clone(&call.app), intent.caller()?, intent.options.level);
-    let place = app.place(Class::Stream, &call.parts.headers).await?;
+    let place = app.acquire_permit(Class::Stream, &call.parts.headers).await?;
     let watch = Watch::new(&app, &caller, subject.topic);
-    let (first, position) = match call.read(intent, subject.question.clone()).await {
+    let (first, position) = match call.read(intent, subject.query.clone()).await {
         Ok(read) => (Some(read.answer), read.position),
-        Err(problem) => match (problem.refused_for(), problem.position()) {
+        Err(problem) => match (problem.refusal_code(), problem.position()) {
             (Some(Code::NotFound), Some(position)) => (None, position),
             _ => return Err(problem),
         },
     };
     let (outlet, body, _) = outlet::channel(app.limits.slow_consumer_after, app.metrics.events_delivered.clone());
-    let mut run = Run {
+    let mut run = WatchStream {
         app,
         caller,
         level,
         subject,
         outlet,
-        told: None,
+        sent_rev: None,
         position,
     };
     tokio::spawn(async move {
@@ -110,7 +110,7 @@ where
     Ok(reply::events(body).with_position(position))
 }
 
-struct Run<Q: Ask> {
+struct WatchStream<Q: TypedQuery> {
     app: Arc<App>,
     caller: Caller,
     /// The read level that the client requested.
@@ -118,14 +118,14 @@ struct Run<Q: Ask> {
     subject: Subject<Q>,
     outlet: Outlet,
     /// The revision of the last event sent.
-    told: Option<u64>,
+    sent_rev: Option<u64>,
     /// The position of the last state that was read.
     position: Position,
 }
 
-impl<Q: Ask + Clone> Run<Q> {
+impl<Q: TypedQuery + Clone> WatchStream<Q> {
     async fn follow(&mut self, mut watch: Watch, first: Option<Q::Answer>) -> Result<Infallible, End> {
-        self.tell(first).await?;
+        self.emit(first).await?;
         let mut due = Instant::now() + self.app.limits.bookmark_interval;
         loop {
             let woken = tokio::select! {
@@ -133,11 +133,11 @@ impl<Q: Ask + Clone> Run<Q> {
                 () = self.outlet.closed() => return Err(End::Gone),
             };
             let level = match woken {
-                Woken::Hint => Level::Local,
+                WakeReason::Hint => Level::Local,
                 // A keep-alive confirms that the last event is still current, so read at the client's level. A
                 // partitioned node then sends nothing.
-                Woken::Time => self.level,
-                Woken::End => return Err(End::Silent),
+                WakeReason::Time => self.level,
+                WakeReason::End => return Err(End::Silent),
             };
             let read = tokio::select! {
                 read = self.read(level) => read?,
@@ -148,8 +148,8 @@ impl<Q: Ask + Clone> Run<Q> {
                 continue;
             };
             self.position = position;
-            self.tell(answer).await?;
-            if woken == Woken::Time {
+            self.emit(answer).await?;
+            if woken == WakeReason::Time {
                 self.outlet.write(self.position, sse::keep_alive);
                 self.outlet.flush().await?;
                 due = Instant::now() + self.app.limits.bookmark_interval;
@@ -164,7 +164,7 @@ impl<Q: Ask + Clone> Run<Q> {
             level,
             min_position: Some(self.position),
         };
-        let question = self.subject.question.clone();
+        let question = self.subject.query.clone();
         match self.app.replica.ask(self.caller.clone(), question, options).await {
             Ok(answered) => {
                 let position = position_of(&answered);
@@ -180,15 +180,15 @@ impl<Q: Ask + Clone> Run<Q> {
         }
     }
 
-    async fn tell(&mut self, answer: Option<Q::Answer>) -> Result<(), End> {
+    async fn emit(&mut self, answer: Option<Q::Answer>) -> Result<(), End> {
         let (rev, data) = match answer {
-            Some(answer) => (self.subject.shown)(answer, self.app.replica.status().elapsed_ms),
+            Some(answer) => (self.subject.render)(answer, self.app.replica.status().elapsed_ms),
             None => (0, self.subject.absent.clone().ok_or(End::Silent)?),
         };
-        if self.told.replace(rev) != Some(rev) {
+        if self.sent_rev.replace(rev) != Some(rev) {
             let (event, position) = (self.subject.event, self.position);
             self.outlet.event(position, |frames| {
-                sse::written_frame(frames, event, Some(position), &data)
+                sse::encoded_frame(frames, event, Some(position), &data)
             });
         }
         self.outlet.flush().await

@@ -113,7 +113,7 @@ async fn measure(fault: Fault, rounds: usize) -> Result<()> {
         match fault {
             Fault::Pause => cluster.resume(leader)?,
             Fault::Kill | Fault::Term => {
-                process.process().wait_end(RECOVER_WITHIN).await?;
+                process.process().wait_exit(RECOVER_WITHIN).await?;
                 cluster.restart(leader)?;
             }
         }

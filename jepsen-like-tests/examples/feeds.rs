@@ -17,7 +17,7 @@ use anyhow::{Context, Result, ensure};
 use futures::future::{join, try_join_all};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::measure::{commit, cpu, machine, settle};
+use quorate_torture::measure::{commit, cpu, machine, wait_until_applied};
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use reqwest::Method;
@@ -113,7 +113,7 @@ async fn many_rooms(cluster: &Cluster, rooms: usize) -> Result<()> {
         Call::post(messages(&room), &json!({ "text": "x".repeat(100) }))
     })
     .await?;
-    settle(cluster).await?;
+    wait_until_applied(cluster).await?;
 
     println!(
         "### By rooms\n\n{BUSY} of the user's rooms are busy, and {rooms} rooms of others. Medians, one request at a time.\n"

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::measure::{machine, mb};
 use quorate_torture::uploads;
 
@@ -36,7 +36,7 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-async fn measure(cluster: &Cluster, what: &str, call: Call, status: u16) -> Result<Answer> {
+async fn measure(cluster: &Cluster, what: &str, call: Call, status: u16) -> Result<Response> {
     let before = resident(cluster)?;
     let mut most = before.clone();
     let mut asked = Box::pin(cluster.expect(1, call.timeout(WITHIN), status));

@@ -20,7 +20,9 @@ use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::measure::{commit, compacted, lines, machine, on_disk, settle, sizes, snapshots};
+use quorate_torture::measure::{
+    commit, lines, machine, on_disk, sizes, snapshots, wait_until_applied, wait_until_compacted,
+};
 use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
@@ -43,7 +45,10 @@ const MISSED: usize = 200_000;
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
     let total = number("QUORATE_MESSAGES", MESSAGES)?;
-    ensure!(total >= ROOMS, "QUORATE_MESSAGES: must be at least {ROOMS}, one per room");
+    ensure!(
+        total >= ROOMS,
+        "QUORATE_MESSAGES: must be at least {ROOMS}, one per room"
+    );
     let nodes = number("QUORATE_NODES", 3)?;
     let (source, name) = lines()?;
     let texts: Vec<String> = source
@@ -190,8 +195,8 @@ async fn fill(store: &Store, texts: &[String], each: usize) -> Result<usize> {
         anyhow::Ok(())
     };
     try_join_all((0..FILLERS).map(|_| send())).await?;
-    settle(cluster).await?;
-    compacted(cluster).await?;
+    wait_until_applied(cluster).await?;
+    wait_until_compacted(cluster).await?;
     Ok(bytes.into_inner())
 }
 
@@ -292,7 +297,10 @@ async fn measure_resources(store: &Store, texts: &[String], bytes: usize) -> Res
             true => drop(cluster.terminate(follower, SETTLE_TIMEOUT).await?),
             false => cluster.kill(follower).await?,
         }
-        println!("| {how} | {:.2} |", time_catch_up(cluster, follower).await?.as_secs_f64());
+        println!(
+            "| {how} | {:.2} |",
+            time_catch_up(cluster, follower).await?.as_secs_f64()
+        );
     }
     cluster.kill(follower).await?;
     fill_more(cluster, texts, store.room(0)).await?;

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use quorate_torture::cluster::Cluster;
-use quorate_torture::hostile::{self, Crowd};
+use quorate_torture::hostile::{self, ClientCounts};
 use quorate_torture::http::Call;
 use quorate_torture::workload::messages;
 use serde_json::json;
@@ -25,10 +25,10 @@ const SETTLE: Duration = Duration::from_secs(8);
 /// The pause between the normal client's requests. Without it, that client would be most of the load.
 const PAUSE: Duration = Duration::from_millis(5);
 
-const NOBODY: Crowd = Crowd {
+const NOBODY: ClientCounts = ClientCounts {
     silent: 0,
-    heads: 0,
-    bodies: 0,
+    slow_headers: 0,
+    slow_bodies: 0,
     floods: 0,
 };
 
@@ -39,18 +39,18 @@ async fn main() -> Result<()> {
     let node = cluster.leader().await?;
     println!("| crowd | sends and reads | p50 ms | p99 ms | max ms | MB before | MB at most | MB after |");
     println!("|---|---|---|---|---|---|---|---|");
-    let silent = Crowd { silent: 5000, ..NOBODY };
-    let drips = Crowd {
-        heads: 300,
-        bodies: 300,
+    let silent = ClientCounts { silent: 5000, ..NOBODY };
+    let drips = ClientCounts {
+        slow_headers: 300,
+        slow_bodies: 300,
         ..NOBODY
     };
-    let floods = Crowd {
+    let floods = ClientCounts {
         floods: 4,
         silent: 1,
         ..NOBODY
     };
-    let all = Crowd {
+    let all = ClientCounts {
         silent: 5000,
         floods: 4,
         ..drips
@@ -68,7 +68,7 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-async fn measure(cluster: &Cluster, node: u64, name: &str, crowd: Crowd) -> Result<()> {
+async fn measure(cluster: &Cluster, node: u64, name: &str, crowd: ClientCounts) -> Result<()> {
     let memory = async || anyhow::Ok(cluster.metric(node, "process_resident_memory_bytes").await? / 1e6);
     let before = memory().await?;
     let mut times = Vec::new();
@@ -91,7 +91,7 @@ async fn measure(cluster: &Cluster, node: u64, name: &str, crowd: Crowd) -> Resu
     };
     let address = cluster.node(node).address();
     let crowd_is_there = async {
-        match crowd.silent + crowd.heads + crowd.bodies + crowd.floods {
+        match crowd.silent + crowd.slow_headers + crowd.slow_bodies + crowd.floods {
             0 => tokio::time::sleep(CALM).await,
             _ => eprintln!("{name}: {:?}", hostile::attack(address, crowd, WITHIN).await?),
         }

@@ -18,7 +18,9 @@ use anyhow::{Context, Result, ensure};
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::measure::{commit, lines as lines_of_chat, machine, mb, memory, settle, sizes, snapshots};
+use quorate_torture::measure::{
+    commit, lines as lines_of_chat, machine, mb, memory, sizes, snapshots, wait_until_applied,
+};
 use quorate_torture::workload::messages;
 
 const ROOM: &str = "million";
@@ -66,7 +68,7 @@ async fn main() -> Result<()> {
         "Memory of each node before, at rest: {}. After the import:\n",
         each.join(", ")
     );
-    settle(&cluster).await?;
+    wait_until_applied(&cluster).await?;
     sizes(&cluster).await?;
     if snapshots(&cluster).await? {
         println!("\nAfter a snapshot on every node, and the purge of the log that it covers:\n");

@@ -103,7 +103,7 @@ pub type Clock = Box<dyn Fn() -> u64 + Send + Sync>;
 
 /// The number of completed operations, by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Ended {
+pub struct OperationCounts {
     pub ok: u64,
     pub failed: u64,
     pub unknown: u64,
@@ -111,7 +111,7 @@ pub struct Ended {
     pub written: u64,
 }
 
-impl Ended {
+impl OperationCounts {
     pub fn all(&self) -> u64 {
         self.ok + self.failed + self.unknown
     }
@@ -151,7 +151,7 @@ impl std::fmt::Debug for History {
 struct Recorded {
     /// The index of the next event.
     next: u64,
-    ended: Ended,
+    ended: OperationCounts,
     sink: Sink,
 }
 
@@ -180,7 +180,7 @@ impl History {
     }
 
     /// Creates an in-memory history that uses the given clock instead of the machine's.
-    pub fn by_clock(clock: Clock) -> Self {
+    pub fn with_clock(clock: Clock) -> Self {
         Self {
             clock,
             ..Self::in_memory()
@@ -195,7 +195,7 @@ impl History {
             clients: AtomicU64::new(0),
             written: Mutex::new(Recorded {
                 next: 0,
-                ended: Ended::default(),
+                ended: OperationCounts::default(),
                 sink,
             }),
         }
@@ -212,12 +212,12 @@ impl History {
     }
 
     /// Returns the number of events so far.
-    pub fn now_events(&self) -> u64 {
+    pub fn event_count(&self) -> u64 {
         self.written.lock().expect("no holder of this lock panics").next
     }
 
     /// Returns the number of operations completed so far, excluding drains.
-    pub fn ended(&self) -> Ended {
+    pub fn ended(&self) -> OperationCounts {
         self.written.lock().expect("no holder of this lock panics").ended
     }
 

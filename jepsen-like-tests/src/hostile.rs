@@ -13,24 +13,24 @@ use tokio::net::TcpStream;
 
 /// The number of misbehaving clients of each kind.
 #[derive(Debug, Clone, Copy)]
-pub struct Crowd {
+pub struct ClientCounts {
     /// Connections that never send anything.
     pub silent: usize,
     /// Requests whose headers are sent one byte at a time.
-    pub heads: usize,
+    pub slow_headers: usize,
     /// Requests whose bodies are sent one byte at a time.
-    pub bodies: usize,
+    pub slow_bodies: usize,
     /// Clients that flood over HTTP/2. Each one keeps reconnecting until the other kinds have been disconnected.
     pub floods: usize,
 }
 
 /// The number of connections of each kind that the node closed.
 #[derive(Debug, Clone, Copy)]
-pub struct Cut {
+pub struct ClosedConnections {
     pub silent: usize,
-    pub heads: usize,
+    pub slow_headers: usize,
     /// The slow bodies that got a 408 response before the connection was closed.
-    pub bodies: usize,
+    pub slow_bodies: usize,
     pub floods: usize,
 }
 
@@ -41,8 +41,8 @@ const OPENED_AT_ONCE: usize = 64;
 
 /// Runs all clients of `crowd` against the node, and waits until the node has disconnected them. Fails if one is still
 /// connected after `within`.
-pub async fn attack(node: SocketAddr, crowd: Crowd, within: Duration) -> Result<Cut> {
-    raise_open_files(crowd.silent + crowd.heads + crowd.bodies + crowd.floods)?;
+pub async fn attack(node: SocketAddr, crowd: ClientCounts, within: Duration) -> Result<ClosedConnections> {
+    raise_open_files(crowd.silent + crowd.slow_headers + crowd.slow_bodies + crowd.floods)?;
     let cut_floods = AtomicUsize::new(0);
     let floods = async {
         join_all((0..crowd.floods).map(|_| flood(node, &cut_floods))).await;
@@ -59,18 +59,18 @@ pub async fn attack(node: SocketAddr, crowd: Crowd, within: Duration) -> Result<
             join_all(silent.into_iter().map(read_until_closed)).await;
             anyhow::Ok(())
         };
-        let heads = try_join_all((0..crowd.heads).map(|_| drip(node, &head)));
-        let bodies = try_join_all((0..crowd.bodies).map(|_| drip(node, &body)));
+        let heads = try_join_all((0..crowd.slow_headers).map(|_| drip(node, &head)));
+        let bodies = try_join_all((0..crowd.slow_bodies).map(|_| drip(node, &body)));
         tokio::try_join!(silent, heads, bodies)
     };
     let ((), heads, bodies) = tokio::select! {
         ended = tokio::time::timeout(within, rest) => ended.context("the node left connections open")??,
         () = floods => unreachable!("a flood never finishes"),
     };
-    Ok(Cut {
+    Ok(ClosedConnections {
         silent: crowd.silent,
-        heads: heads.len(),
-        bodies: bodies
+        slow_headers: heads.len(),
+        slow_bodies: bodies
             .iter()
             .filter(|answer| answer.starts_with(b"HTTP/1.1 408 "))
             .count(),

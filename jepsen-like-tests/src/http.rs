@@ -104,14 +104,14 @@ impl Call {
 
 /// The reason why no response arrived, which determines whether the request may have had an effect.
 #[derive(Debug)]
-pub enum NoAnswer {
+pub enum NoResponse {
     /// The node was never reached, so the request had no effect.
     NotSent(reqwest::Error),
     /// The connection broke or timed out, so the request may have had an effect.
     Unknown(reqwest::Error),
 }
 
-impl fmt::Display for NoAnswer {
+impl fmt::Display for NoResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (what, error) = match self {
             Self::NotSent(error) => ("not sent", error),
@@ -127,11 +127,11 @@ impl fmt::Display for NoAnswer {
     }
 }
 
-impl std::error::Error for NoAnswer {}
+impl std::error::Error for NoResponse {}
 
 /// A complete HTTP response.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct Response {
     pub status: u16,
     pub headers: HeaderMap,
     pub body: Vec<u8>,
@@ -139,7 +139,7 @@ pub struct Answer {
     pub took: Duration,
 }
 
-impl Answer {
+impl Response {
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
@@ -172,7 +172,7 @@ impl Answer {
     }
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let body = String::from_utf8_lossy(&self.body);
         let shown: String = body.chars().take(400).collect();
@@ -213,13 +213,13 @@ impl Http {
     }
 
     /// Sends the call to the node at `url` and waits for the whole response.
-    pub async fn send(&self, url: &str, call: Call) -> Result<Answer, NoAnswer> {
+    pub async fn send(&self, url: &str, call: Call) -> Result<Response, NoResponse> {
         let limit = call.timeout + GRACE;
         let sent = Instant::now();
         let response = self.request(url, call).timeout(limit).send().await.map_err(no_answer)?;
         let (status, headers) = (response.status().as_u16(), response.headers().clone());
         let body = response.bytes().await.map_err(no_answer)?.to_vec();
-        Ok(Answer {
+        Ok(Response {
             status,
             headers,
             body,
@@ -228,7 +228,7 @@ impl Http {
     }
 
     /// Sends the call and returns the response without waiting for its body.
-    pub(crate) async fn open(&self, url: &str, call: Call) -> Result<reqwest::Response, NoAnswer> {
+    pub(crate) async fn open(&self, url: &str, call: Call) -> Result<reqwest::Response, NoResponse> {
         self.request(url, call).send().await.map_err(no_answer)
     }
 
@@ -244,10 +244,10 @@ impl Http {
     }
 }
 
-fn no_answer(error: reqwest::Error) -> NoAnswer {
+fn no_answer(error: reqwest::Error) -> NoResponse {
     if error.is_connect() || error.is_builder() {
-        NoAnswer::NotSent(error)
+        NoResponse::NotSent(error)
     } else {
-        NoAnswer::Unknown(error)
+        NoResponse::Unknown(error)
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use tokio::task::JoinSet;
 
-use crate::workload::{Chat, Sent};
+use crate::workload::{Chat, SendOutcome};
 
 /// The time-out of each read and write. A write that times out has an unknown outcome.
 const SEND_TIMEOUT: Duration = Duration::from_secs(2);
@@ -29,7 +29,7 @@ impl Load {
     }
 
     /// Starts clients that use all current nodes of the cluster, including nodes that are added later.
-    pub fn everywhere(chat: &Arc<Chat>, writers: u64, readers: u64) -> Self {
+    pub fn on_all_nodes(chat: &Arc<Chat>, writers: u64, readers: u64) -> Self {
         Self::start_on(chat, None, writers, readers)
     }
 
@@ -74,9 +74,9 @@ impl Client {
         let mut process = self.chat.history.new_client();
         while let Some((node, room)) = self.next() {
             match self.chat.send(process, node, &room, SEND_TIMEOUT).await {
-                Sent::Committed { .. } => {}
-                Sent::Refused(_) | Sent::NotSent(_) => tokio::time::sleep(BACK_OFF).await,
-                Sent::Unknown(_) => {
+                SendOutcome::Committed { .. } => {}
+                SendOutcome::Refused(_) | SendOutcome::NotSent(_) => tokio::time::sleep(BACK_OFF).await,
+                SendOutcome::Unknown(_) => {
                     // The write may still take effect, so continue as a new process in the history.
                     process = self.chat.history.new_client();
                     tokio::time::sleep(BACK_OFF).await;

@@ -214,11 +214,11 @@ async fn run_settings(
     faults: Vec<Box<dyn Fault>>,
     isolation: Option<Isolation>,
 ) -> Result<u8> {
-    eprintln!("{}", settings.replay());
+    eprintln!("{}", settings.replay_command());
     let cluster = Cluster::options()
         .nodes(settings.nodes)
         .tls(settings.tls)
-        .receiver(workloads.iter().any(|workload| workload.receives()))
+        .receiver(workloads.iter().any(|workload| workload.needs_receiver()))
         .for_faults(isolation)
         .named_peers()
         .start()
@@ -228,7 +228,7 @@ async fn run_settings(
         workloads,
         faults,
         heal_all: |cluster| Box::pin(nemesis::heal_all(cluster)),
-        unexpected_ends: nemesis::unexpected_ends,
+        unexpected_exits: nemesis::unexpected_exits,
     };
     let (stop, stopped) = watch::channel(false);
     let outcome = tokio::select! {
@@ -349,7 +349,7 @@ fn check(args: &CheckArgs) -> Result<u8> {
         .count();
     let unjudged = verdicts.iter().filter(|verdict| verdict.error.is_some()).count();
     // If a run used only some workloads, the checkers of the other workloads have nothing to check.
-    let idle = verdicts.iter().filter(|verdict| verdict.judged() == 0).count();
+    let idle = verdicts.iter().filter(|verdict| verdict.checked_total() == 0).count();
     let vacuous = if named { idle > 0 } else { idle == verdicts.len() };
     let conclusion = Conclusion::of(violations, unjudged + usize::from(vacuous));
     println!("{} events: {}", events.len(), describe(conclusion));
@@ -382,18 +382,18 @@ fn list(here: bool) -> Result<u8> {
     }
     println!("workloads");
     for workload in workloads::all().into_iter().chain(workloads::controls()) {
-        println!("  {:20} {}", workload.name(), workload.about());
+        println!("  {:20} {}", workload.name(), workload.description());
     }
     println!("nemeses");
     for fault in nemesis::all() {
-        println!("  {:20} {}", fault.kind(), fault.about());
+        println!("  {:20} {}", fault.kind(), fault.description());
         if let Some(why) = refused.get(fault.kind()) {
             println!("  {:20} not here: {why}", "");
         }
     }
     println!("checkers");
     for checker in checker::all() {
-        println!("  {:20} {}", checker.name(), checker.about());
+        println!("  {:20} {}", checker.name(), checker.description());
     }
     Ok(0)
 }

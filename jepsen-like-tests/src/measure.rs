@@ -19,7 +19,7 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 const KEPT_BYTES: f64 = 17e6;
 
 /// Waits until every node has applied what the leader has.
-pub async fn settle(cluster: &Cluster) -> Result<()> {
+pub async fn wait_until_applied(cluster: &Cluster) -> Result<()> {
     let position = cluster.expect(1, Call::get("/v1/rooms"), 200).await?.position()?;
     for id in cluster.ids() {
         let call = Call::get("/v1/rooms?level=local")
@@ -34,7 +34,7 @@ pub async fn settle(cluster: &Cluster) -> Result<()> {
 
 /// Waits until compaction has finished on all nodes, which is when the size of their state has not changed for five
 /// seconds. An earlier measurement would include the cost of compacting earlier writes.
-pub async fn compacted(cluster: &Cluster) -> Result<()> {
+pub async fn wait_until_compacted(cluster: &Cluster) -> Result<()> {
     const UNCHANGED: Duration = Duration::from_secs(5);
     const TIMEOUT: Duration = Duration::from_secs(300);
     let sizes = || {
@@ -149,7 +149,7 @@ pub async fn snapshots(cluster: &Cluster) -> Result<bool> {
         })
         .await?;
     }
-    settle(cluster).await?;
+    wait_until_applied(cluster).await?;
     Ok(true)
 }
 

@@ -9,14 +9,14 @@ use tokio::net::TcpStream;
 
 /// The bytes that the node sent back.
 #[derive(Debug, Clone)]
-pub struct RawAnswer {
+pub struct RawResponse {
     pub bytes: Vec<u8>,
     /// Whether the node closed the connection before the time-out.
     pub closed: bool,
     pub took: Duration,
 }
 
-impl RawAnswer {
+impl RawResponse {
     /// Returns the status of the first response, if there is one.
     pub fn status(&self) -> Option<u16> {
         let line = self.bytes.split(|byte| *byte == b'\r').next()?;
@@ -33,7 +33,7 @@ impl RawAnswer {
 ///
 /// A node may answer and close before it has read everything; a write that fails for that reason
 /// is not an error.
-pub async fn exchange(node: SocketAddr, request: &[u8], within: Duration) -> Result<RawAnswer> {
+pub async fn exchange(node: SocketAddr, request: &[u8], within: Duration) -> Result<RawResponse> {
     let begun = Instant::now();
     let mut stream = TcpStream::connect(node)
         .await
@@ -50,7 +50,7 @@ pub async fn exchange(node: SocketAddr, request: &[u8], within: Duration) -> Res
         tokio::join!(write, read);
     };
     let closed = tokio::time::timeout(within, both).await.is_ok();
-    Ok(RawAnswer {
+    Ok(RawResponse {
         bytes,
         closed,
         took: begun.elapsed(),

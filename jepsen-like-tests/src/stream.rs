@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
-use crate::http::{Answer, Call, Http};
+use crate::http::{Call, Http, Response};
 
 /// The time-out for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -27,7 +27,7 @@ pub struct Stream {
 
 impl Stream {
     /// Opens the stream. If the node refuses, returns its response as the inner error.
-    pub async fn open(http: &Http, url: &str, call: Call) -> Result<Result<Self, Answer>> {
+    pub async fn open(http: &Http, url: &str, call: Call) -> Result<Result<Self, Response>> {
         let opened = tokio::time::timeout(OPEN_TIMEOUT, http.open(url, call)).await;
         let response = opened.context("the stream did not begin in time")??;
         let (status, headers) = (response.status().as_u16(), response.headers().clone());
@@ -38,7 +38,7 @@ impl Stream {
             }));
         }
         let body = tokio::time::timeout(OPEN_TIMEOUT, response.bytes()).await??.to_vec();
-        Ok(Err(Answer {
+        Ok(Err(Response {
             status,
             headers,
             body,

@@ -16,7 +16,7 @@ pub async fn eventually<T, E: Display>(
     within: Duration,
     mut probe: impl AsyncFnMut() -> Result<T, E>,
 ) -> Result<T> {
-    let patience = Patience::new(what, within);
+    let patience = Deadline::new(what, within);
     loop {
         match probe().await {
             Ok(value) => return Ok(value),
@@ -28,13 +28,13 @@ pub async fn eventually<T, E: Display>(
 /// A deadline for a hand-written polling loop. Use it instead of `eventually` where the future must be `Send`, because
 /// the futures of async closures are not `Send` for all lifetimes.
 #[derive(Debug)]
-pub struct Patience<'a> {
+pub struct Deadline<'a> {
     what: &'a str,
     within: Duration,
     end: Instant,
 }
 
-impl<'a> Patience<'a> {
+impl<'a> Deadline<'a> {
     pub fn new(what: &'a str, within: Duration) -> Self {
         Self {
             what,

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 
-use crate::checker::room::{Verdict, check};
+use crate::checker::room::{RoomVerdict, check};
 use crate::cluster::Cluster;
 use crate::history::{DRAIN, Entry, History, Kind, Process, READ, SEND};
-use crate::http::{Answer, Call, NoAnswer, encoded};
+use crate::http::{Call, NoResponse, Response, encoded};
 use crate::wait::eventually;
 
 /// The page size of a read under load. Drains use `DRAIN_PAGE`, the API's maximum.
@@ -38,13 +38,13 @@ pub struct Chat {
 
 /// The outcome of sending one message.
 #[derive(Debug)]
-pub enum Sent {
+pub enum SendOutcome {
     Committed {
         seq: u64,
         position: String,
     },
     /// Certainly not applied.
-    Refused(Answer),
+    Refused(Response),
     /// It may have been applied.
     Unknown(String),
     /// The node was not reached.
@@ -109,7 +109,7 @@ impl Chat {
     }
 
     /// Sends a message with a unique text to the room through the node, without retrying.
-    pub async fn send(&self, process: Process, node: u64, room: &str, timeout: Duration) -> Sent {
+    pub async fn send(&self, process: Process, node: u64, room: &str, timeout: Duration) -> SendOutcome {
         let text = format!("m{}", self.texts.fetch_add(1, Ordering::Relaxed));
         let named = |entry: Entry| Entry {
             key: Some(room.to_owned()),
@@ -124,28 +124,28 @@ impl Chat {
         let call = Call::post(messages(room), &json!({ "text": text, "client_id": text })).timeout(timeout);
         let sent = classify(self.cluster.send(node, call).await);
         let (kind, entry) = match &sent {
-            Sent::Committed { seq, .. } => (
+            SendOutcome::Committed { seq, .. } => (
                 Kind::Ok,
                 Entry {
                     seq: Some(*seq),
                     ..Entry::default()
                 },
             ),
-            Sent::Refused(answer) => (
+            SendOutcome::Refused(answer) => (
                 Kind::Fail,
                 Entry {
                     error: Some(answer.to_string()),
                     ..Entry::default()
                 },
             ),
-            Sent::NotSent(error) => (
+            SendOutcome::NotSent(error) => (
                 Kind::Fail,
                 Entry {
                     error: Some(error.clone()),
                     ..Entry::default()
                 },
             ),
-            Sent::Unknown(error) => (
+            SendOutcome::Unknown(error) => (
                 Kind::Info,
                 Entry {
                     error: Some(error.clone()),
@@ -154,7 +154,7 @@ impl Chat {
             ),
         };
         self.history.record(process, kind, SEND, named(entry));
-        if let Sent::Committed { .. } = sent {
+        if let SendOutcome::Committed { .. } = sent {
             self.acknowledged.fetch_add(1, Ordering::Relaxed);
             self.acknowledged_at
                 .lock()
@@ -166,7 +166,13 @@ impl Chat {
 
     /// Reads the room's newest page from the node, linearizably, and returns the response. An error response or a
     /// missing one reveals nothing about the room, so it is recorded as a failure.
-    pub async fn read(&self, process: Process, node: u64, room: &str, timeout: Duration) -> Result<Answer, NoAnswer> {
+    pub async fn read(
+        &self,
+        process: Process,
+        node: u64,
+        room: &str,
+        timeout: Duration,
+    ) -> Result<Response, NoResponse> {
         let named = |entry: Entry| Entry {
             key: Some(room.to_owned()),
             node: Some(node),
@@ -210,7 +216,7 @@ impl Chat {
 
     /// Reads every room completely from every node, once the node has caught up. Then checks the history and makes the
     /// nodes compare their state hashes. Fails on any violation.
-    pub async fn judge(&self) -> Result<Verdict> {
+    pub async fn drain_and_check(&self) -> Result<RoomVerdict> {
         let nodes = self.cluster.ids();
         let first = *nodes.first().context("a cluster has nodes")?;
         let whole = eventually("a linearizable read is answered", DRAIN_TIMEOUT, async || {
@@ -232,7 +238,7 @@ impl Chat {
                     .with_context(|| format!("draining {room} from node {node}"))?;
             }
         }
-        let mut sum = Verdict::default();
+        let mut sum = RoomVerdict::default();
         for (room, verdict) in check(&self.history.events())? {
             ensure!(verdict.violations.is_empty(), "room {room}: {verdict}");
             sum.add(&verdict);
@@ -323,7 +329,7 @@ pub async fn fill(cluster: &Cluster, via: u64, room: &str, bytes: u64, seed: u64
 }
 
 /// Returns the seqs and texts of a page, and its `last_seq`.
-pub fn page_of(answer: &Answer) -> Result<(Vec<(u64, String)>, u64)> {
+pub fn page_of(answer: &Response) -> Result<(Vec<(u64, String)>, u64)> {
     let json = answer.json()?;
     let shown = json
         .get("messages")
@@ -350,26 +356,26 @@ pub fn page_of(answer: &Answer) -> Result<(Vec<(u64, String)>, u64)> {
 
 /// Classifies the response to a write. Its `outcome` field decides, as the API documents. A response that cannot be
 /// interpreted counts as an unknown outcome.
-fn classify(answer: Result<Answer, NoAnswer>) -> Sent {
+fn classify(answer: Result<Response, NoResponse>) -> SendOutcome {
     let answer = match answer {
         Ok(answer) => answer,
-        Err(error @ NoAnswer::NotSent(_)) => return Sent::NotSent(error.to_string()),
-        Err(error @ NoAnswer::Unknown(_)) => return Sent::Unknown(error.to_string()),
+        Err(error @ NoResponse::NotSent(_)) => return SendOutcome::NotSent(error.to_string()),
+        Err(error @ NoResponse::Unknown(_)) => return SendOutcome::Unknown(error.to_string()),
     };
     let json = answer.json().unwrap_or_default();
     let seq = json.get("seq").and_then(Value::as_u64);
     match (answer.status, seq, json.get("outcome").and_then(Value::as_str)) {
         (201, Some(seq), _) => match answer.position() {
-            Ok(position) => Sent::Committed { seq, position },
-            Err(error) => Sent::Unknown(format!("{error:#}")),
+            Ok(position) => SendOutcome::Committed { seq, position },
+            Err(error) => SendOutcome::Unknown(format!("{error:#}")),
         },
-        (_, _, Some("not_applied")) => Sent::Refused(answer),
-        _ => Sent::Unknown(answer.to_string()),
+        (_, _, Some("not_applied")) => SendOutcome::Refused(answer),
+        _ => SendOutcome::Unknown(answer.to_string()),
     }
 }
 
 /// Checks that `seqs` is exactly 1 to `last`, in order and without duplicates.
-pub fn each_once(seqs: &[u64], last: u64) -> Result<()> {
+pub fn ensure_consecutive(seqs: &[u64], last: u64) -> Result<()> {
     let mut seen = HashSet::new();
     for (index, seq) in seqs.iter().enumerate() {
         if !seen.insert(*seq) {

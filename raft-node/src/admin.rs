@@ -16,11 +16,11 @@ use crate::peers::connection::CallError;
 use crate::peers::frame::{Reply, Request};
 
 /// The delay between attempts while there is no leader or the leader is unreachable.
-const RETRY_AFTER: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The time-out for reporting this node's new addresses to the leader.
-const TELL_WITHIN: Duration = Duration::from_secs(2);
+const REPORT_ADDRESS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Round trips added to that time-out, because the leader dials the new address before it accepts it.
-const TELL_ROUND_TRIPS: u32 = 10;
+const REPORT_ADDRESS_ROUND_TRIPS: u32 = 10;
 
 impl<S: StateStore> NodeCore<S> {
     /// Executes the request on the leader. Retries only while it is certain that the request was not started.
@@ -30,7 +30,7 @@ impl<S: StateStore> NodeCore<S> {
         {
             // Older builds cannot read an `https://` URL.
             let allowed = self
-                .need_version(ENCRYPTED_URLS, "a client URL that begins with https://")
+                .require_version(ENCRYPTED_URLS, "a client URL that begins with https://")
                 .await;
             allowed.map_err(AdminError::Conflict)?;
         }
@@ -40,7 +40,7 @@ impl<S: StateStore> NodeCore<S> {
             }
             let outcome = match self.leader_hint() {
                 Some(leader) if leader == self.book.id => {
-                    match tokio::time::timeout_at(deadline, self.admin_here(request.clone(), deadline)).await {
+                    match tokio::time::timeout_at(deadline, self.admin_as_leader(request.clone(), deadline)).await {
                         Ok(outcome) => outcome,
                         Err(_) => Err(AdminRefusal::Unknown("the request timed out at the leader".to_owned())),
                     }
@@ -53,7 +53,7 @@ impl<S: StateStore> NodeCore<S> {
                 Err(Some(error)) => return Err(error),
                 Err(None) => {}
             }
-            if tokio::time::timeout_at(deadline, tokio::time::sleep(RETRY_AFTER))
+            if tokio::time::timeout_at(deadline, tokio::time::sleep(RETRY_DELAY))
                 .await
                 .is_err()
             {
@@ -80,7 +80,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Executes the request on this node, which must be the leader.
-    pub(crate) async fn admin_here(
+    pub(crate) async fn admin_as_leader(
         &self,
         request: AdminRequest,
         deadline: Instant,
@@ -97,29 +97,29 @@ impl<S: StateStore> NodeCore<S> {
                     peer_addr,
                     client_url,
                 };
-                self.add_node_here(node, replaces).await
+                self.add_node_as_leader(node, replaces).await
             }
-            AdminRequest::RemoveNode { id } => self.remove_node_here(id).await,
-            AdminRequest::Transfer { to } => self.transfer_here(to).await.map(AdminReply::Transferred),
-            AdminRequest::Verify => self.verify_here(deadline).await.map(AdminReply::Verified),
+            AdminRequest::RemoveNode { id } => self.remove_node_as_leader(id).await,
+            AdminRequest::Transfer { to } => self.transfer_as_leader(to).await.map(AdminReply::Transferred),
+            AdminRequest::Verify => self.verify_as_leader(deadline).await.map(AdminReply::Verified),
             AdminRequest::Moved {
                 id,
                 store_id,
                 client_url,
                 peer_addr,
-            } => self.moved_here(id, store_id, peer_addr, client_url).await,
+            } => self.change_address_as_leader(id, store_id, peer_addr, client_url).await,
         }
     }
 
     /// Reports this node's addresses to the leader. Called when the log still has the old ones.
-    pub(crate) async fn tell_where_we_are(&self, own: &InitialMember) {
+    pub(crate) async fn report_own_address(&self, own: &InitialMember) {
         let request = AdminRequest::Moved {
             id: own.id,
             store_id: self.book.store_id,
             client_url: own.client_url.clone(),
             peer_addr: own.peer_addr.clone(),
         };
-        let within = TELL_WITHIN + self.round_trips.expected() * TELL_ROUND_TRIPS;
+        let within = REPORT_ADDRESS_TIMEOUT + self.round_trips.expected() * REPORT_ADDRESS_ROUND_TRIPS;
         match self.admin(request, Instant::now() + within).await {
             Ok(_) => {
                 tracing::info!(peer_addr = %own.peer_addr, client_url = %own.client_url, "the cluster has recorded this node's new addresses")

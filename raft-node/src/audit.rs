@@ -14,10 +14,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_api::replica::{ReplicaError, WriteOptions};
-use quorate_state_machine::audit::{self, Trail};
+use quorate_state_machine::audit::{self, AuditPage};
 use quorate_state_machine::version::AUDIT;
 use quorate_state_machine::{Command, Fatal, KeepAudit, Position, SpaceId, Topic, journal};
-use quorate_storage::aside_if;
+use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -25,22 +25,22 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::output::{Output, Stalled, Target};
 use crate::node::NodeCore;
-use crate::own_command::{OF_THE_NODE, own_command};
+use crate::own_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The number of records per read, about 100 kB.
-const RECORDS_AT_ONCE: usize = 256;
+const RECORDS_PER_READ: usize = 256;
 /// The delay between a journal change and the next read. A busy store has many changes, and few of them are audited.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How often the cursor is saved while records are being written. Each save costs a log entry.
-const KEEP_EVERY: Duration = Duration::from_secs(10);
+const SAVE_INTERVAL: Duration = Duration::from_secs(10);
 /// How often the cursor is saved otherwise, so that the journal is not trimmed past it.
-const KEEP_AT_REST: Duration = Duration::from_secs(600);
-const KEEP_TIMEOUT: Duration = Duration::from_secs(5);
+const IDLE_SAVE_INTERVAL: Duration = Duration::from_secs(600);
+const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// A new cluster normally finishes its version upgrade within this time.
-const RAISED_WITHIN: Duration = Duration::from_secs(10);
+const VERSION_UPGRADE_WAIT: Duration = Duration::from_secs(10);
 /// How long shutdown waits for the output.
-const FINISH_WITHIN: Duration = Duration::from_secs(2);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A handle to the task that writes this node's audit log.
 pub struct Audit {
@@ -56,9 +56,9 @@ impl Audit {
         let task = tokio::spawn(async move {
             let work = async {
                 match output {
-                    Some(output) => core.follow_audit(output, &stopped).await,
+                    Some(output) => core.write_audit_log(output, &stopped).await,
                     None => tokio::select! {
-                        left = core.leave_audit() => left,
+                        left = core.delete_audit_cursor() => left,
                         () = stopped.cancelled() => Ok(()),
                     },
                 }
@@ -74,16 +74,16 @@ impl Audit {
     pub async fn finish(self) {
         self.stop.cancel();
         let abort = self.task.abort_handle();
-        if tokio::time::timeout(FINISH_WITHIN, self.task).await.is_err() {
+        if tokio::time::timeout(FINISH_TIMEOUT, self.task).await.is_err() {
             abort.abort();
         }
     }
 }
 
 impl<S: StateStore> NodeCore<S> {
-    async fn follow_audit(&self, mut output: Output, stop: &CancellationToken) -> Result<(), Fatal> {
+    async fn write_audit_log(&self, mut output: Output, stop: &CancellationToken) -> Result<(), Fatal> {
         let begun = tokio::select! {
-            begun = self.begin_audit(&output) => begun?,
+            begun = self.audit_resume_position(&output) => begun?,
             () = stop.cancelled() => return Ok(()),
         };
         let mut journal = self.watchers.watch(Topic::Journal);
@@ -95,9 +95,9 @@ impl<S: StateStore> NodeCore<S> {
             journal.mark_unchanged();
             let look = || {
                 self.state
-                    .read(|view| audit::after(view, SpaceId::MAIN, position, RECORDS_AT_ONCE))
+                    .read(|view| audit::after(view, SpaceId::MAIN, position, RECORDS_PER_READ))
             };
-            let Trail { records, next, gap } = aside_if(true, look)?;
+            let AuditPage { records, next, gap } = block_in_place_if(true, look)?;
             let mut lines = Vec::new();
             if let Some(kept_from) = gap {
                 tracing::warn!(after = %position, "audit records may have expired before they were written");
@@ -109,11 +109,11 @@ impl<S: StateStore> NodeCore<S> {
             is_written |= !lines.is_empty();
             output.write(lines).await;
             position = next;
-            let due = kept_at + if is_written { KEEP_EVERY } else { KEEP_AT_REST };
+            let due = kept_at + if is_written { SAVE_INTERVAL } else { IDLE_SAVE_INTERVAL };
             if kept != position && (is_last || due <= Instant::now()) {
                 output.sync().await;
                 // A failed save is retried later.
-                if self.keep_audit(self.book.id, Some(position)).await.is_ok() {
+                if self.save_audit_cursor(self.book.id, Some(position)).await.is_ok() {
                     (kept, is_written) = (position, false);
                 }
                 kept_at = Instant::now();
@@ -121,7 +121,7 @@ impl<S: StateStore> NodeCore<S> {
             if is_last {
                 return Ok(());
             }
-            if records.len() >= RECORDS_AT_ONCE {
+            if records.len() >= RECORDS_PER_READ {
                 continue;
             }
             tokio::select! {
@@ -134,7 +134,7 @@ impl<S: StateStore> NodeCore<S> {
                     }
                     tokio::select! {
                         () = stop.cancelled() => {}
-                        () = tokio::time::sleep(LOOK_EVERY) => {}
+                        () = tokio::time::sleep(POLL_INTERVAL) => {}
                     }
                 }
             }
@@ -142,17 +142,17 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Returns the position at which to resume. On first use it saves a cursor, which turns audit recording on.
-    async fn begin_audit(&self, output: &Output) -> Result<Position, Fatal> {
-        self.tell_if_too_old().await;
+    async fn audit_resume_position(&self, output: &Output) -> Result<Position, Fatal> {
+        self.warn_if_version_too_low().await;
         loop {
-            let place = self.audit_place().await?;
-            match (place, output.last()) {
-                (None, _) => drop(self.keep_audit(self.book.id, Some(self.position())).await),
+            let place = self.audit_cursor().await?;
+            match (place, output.last_position()) {
+                (None, _) => drop(self.save_audit_cursor(self.book.id, Some(self.position())).await),
                 // Check the file's position: a file from another cluster may be ahead of this state.
                 (Some(place), Some(last))
                     if last.epoch == place.epoch
                         && last.revision <= self.position().revision
-                        && journal::order(last) > journal::order(place) =>
+                        && journal::sort_key(last) > journal::sort_key(place) =>
                 {
                     return Ok(last);
                 }
@@ -163,10 +163,10 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Logs a warning if the cluster version stays too low for the audit log.
-    async fn tell_if_too_old(&self) {
+    async fn warn_if_version_too_low(&self) {
         let mut applied = self.applied.clone();
         let raised = applied.wait_for(|now| now.version >= AUDIT);
-        if tokio::time::timeout(RAISED_WITHIN, raised).await.is_err() {
+        if tokio::time::timeout(VERSION_UPGRADE_WAIT, raised).await.is_err() {
             let version = self.applied.borrow().version;
             tracing::warn!(
                 version,
@@ -176,16 +176,16 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    async fn leave_audit(&self) -> Result<(), Fatal> {
-        while self.audit_place().await?.is_some() {
-            drop(self.keep_audit(self.book.id, None).await);
+    async fn delete_audit_cursor(&self) -> Result<(), Fatal> {
+        while self.audit_cursor().await?.is_some() {
+            drop(self.save_audit_cursor(self.book.id, None).await);
             tokio::time::sleep(RETRY_AFTER).await;
         }
         Ok(())
     }
 
     /// Returns the cursor that this node last saved, if any.
-    async fn audit_place(&self) -> Result<Option<Position>, Fatal> {
+    async fn audit_cursor(&self) -> Result<Option<Position>, Fatal> {
         let mut applied = self.applied.clone();
         // Older cluster versions have no audit log.
         let has_audit = applied.wait_for(|now| now.version >= AUDIT).await.is_ok();
@@ -195,7 +195,7 @@ impl<S: StateStore> NodeCore<S> {
             }
             tokio::time::sleep(RETRY_AFTER).await;
         }
-        let places = self.state.read(|view| audit::places(view, SpaceId::MAIN))?;
+        let places = self.state.read(|view| audit::cursors(view, SpaceId::MAIN))?;
         Ok(places
             .iter()
             .find(|(node, _)| *node == self.book.id)
@@ -207,10 +207,10 @@ impl<S: StateStore> NodeCore<S> {
         Position::after(now.epoch, SpaceId::MAIN, now.revision)
     }
 
-    async fn keep_audit(&self, node: u64, position: Option<Position>) -> Result<(), ReplicaError> {
-        let command = own_command(Command::KeepAudit(KeepAudit { node, position }), OF_THE_NODE).encode();
+    async fn save_audit_cursor(&self, node: u64, position: Option<Position>) -> Result<(), ReplicaError> {
+        let command = internal_command(Command::KeepAudit(KeepAudit { node, position }), INTERNAL_REQUEST_ID).encode();
         let options = WriteOptions {
-            deadline: (Instant::now() + KEEP_TIMEOUT).into_std(),
+            deadline: (Instant::now() + SAVE_TIMEOUT).into_std(),
             redirect: false,
         };
         let outcome = self.write_command(command.into(), options).await?;
@@ -221,11 +221,11 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Deletes the cursors of nodes that were removed from the cluster. Runs on the leader.
-    pub(crate) async fn forget_auditors(&self) -> Result<(), Fatal> {
-        let places = self.state.read(|view| audit::places(view, SpaceId::MAIN))?;
+    pub(crate) async fn delete_stale_audit_cursors(&self) -> Result<(), Fatal> {
+        let places = self.state.read(|view| audit::cursors(view, SpaceId::MAIN))?;
         for (node, _) in places {
             if self.book.was_removed(node) {
-                drop(self.keep_audit(node, None).await);
+                drop(self.save_audit_cursor(node, None).await);
             }
         }
         Ok(())

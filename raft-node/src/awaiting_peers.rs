@@ -6,14 +6,14 @@ use std::time::Instant;
 use bytes::Bytes;
 use futures::future::{BoxFuture, pending, ready};
 use quorate_api::replica::{
-    AdminError, Backup, Change, ClusterStatus, Level, NewNode, NodeStatus, RaftState, ReadOptions, Replica,
-    ReplicaError, Verification, WriteOptions, Written,
+    AdminError, Backup, ClusterStatus, Level, MembershipChange, NewNode, NodeStatus, RaftState, ReadOptions, Replica,
+    ReplicaError, Verification, WriteOptions, WriteResult,
 };
-use quorate_state_machine::{Envelope, Epoch, Home, Position, Question, Revision, SpaceId, Topic, VERSION_MIN};
+use quorate_state_machine::{AnyQuery, Envelope, Epoch, Position, Revision, SpaceId, Topic, VERSION_MIN, WaiterNode};
 use tokio::sync::watch;
 
 pub(crate) struct AwaitingPeers {
-    home: Home,
+    home: WaiterNode,
     /// The nodes that have not answered with an empty directory yet.
     missing: watch::Receiver<Vec<u64>>,
     /// Never changes while the node waits.
@@ -21,7 +21,7 @@ pub(crate) struct AwaitingPeers {
 }
 
 impl AwaitingPeers {
-    pub(crate) fn new(home: Home, missing: watch::Receiver<Vec<u64>>) -> Self {
+    pub(crate) fn new(home: WaiterNode, missing: watch::Receiver<Vec<u64>>) -> Self {
         let revision = watch::Sender::new(0);
         Self {
             home,
@@ -77,15 +77,15 @@ impl Replica for AwaitingPeers {
         Box::pin(pending())
     }
 
-    fn write(&self, _: Envelope, _: WriteOptions) -> BoxFuture<'_, Result<Written, ReplicaError>> {
+    fn write(&self, _: Envelope, _: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>> {
         self.not_ready()
     }
 
-    fn read<'a>(&'a self, _: &'a mut dyn Question, _: ReadOptions) -> BoxFuture<'a, Result<(), ReplicaError>> {
+    fn read<'a>(&'a self, _: &'a mut dyn AnyQuery, _: ReadOptions) -> BoxFuture<'a, Result<(), ReplicaError>> {
         self.not_ready()
     }
 
-    fn add_node(&self, _: NewNode, _: Instant) -> BoxFuture<'_, Result<Change, AdminError>> {
+    fn add_node(&self, _: NewNode, _: Instant) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
         self.not_ready()
     }
 

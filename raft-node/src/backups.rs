@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_api::replica::{AdminError, Backup, BackupFile, Level, ReplicaError};
 use quorate_state_machine::{Position, SpaceId, query};
-use quorate_storage::state::{StateStore, look_at_copy};
+use quorate_storage::state::{StateStore, inspect_checkpoint};
 use quorate_storage::transfer::{PieceReader, SnapshotDir};
 use tokio::time::Instant;
 
@@ -21,14 +21,14 @@ use crate::tasks::run_blocking;
 
 /// The maximum number of backups that a node holds. One more is refused, unless it can evict a backup that is idle or
 /// was read completely.
-const AT_ONCE_MAX: usize = 2;
+const BACKUPS_MAX: usize = 2;
 /// The idle time after which a new backup may evict a held one.
-const GIVES_WAY_AFTER: Duration = Duration::from_secs(60);
+const EVICTABLE_AFTER: Duration = Duration::from_secs(60);
 /// The idle time after which a backup is always released.
 const IDLE_MAX: Duration = Duration::from_secs(600);
 /// The maximum age of a held backup. By then the state may have rewritten all of its files.
 const AGE_MAX: Duration = Duration::from_secs(24 * 3600);
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The size of a piece: large enough that a backup has few files, and small enough that client and node can keep
 /// several pieces in memory.
 const PIECE_BYTES: u64 = 4 << 20;
@@ -36,14 +36,14 @@ const PIECE_BYTES: u64 = 4 << 20;
 #[derive(Debug, Default)]
 pub struct Backups {
     /// The lock is held only for a look-up, never across an await.
-    held: Mutex<Vec<Held>>,
+    held: Mutex<Vec<HeldBackup>>,
 }
 
 #[derive(Debug)]
-struct Held {
+struct HeldBackup {
     id: String,
     began: Instant,
-    asked: Instant,
+    last_read: Instant,
     /// `None` while the checkpoint is being made.
     reader: Option<Reader>,
     /// The numbers of the pieces that have not been requested yet. Numbers start at 1.
@@ -77,24 +77,24 @@ impl Reader {
     }
 }
 
-impl Held {
+impl HeldBackup {
     /// Returns whether a new backup may evict this one.
-    fn gives_way(&self, now: Instant) -> bool {
-        self.reader.is_some() && (self.unread.is_empty() || now - self.asked >= GIVES_WAY_AFTER)
+    fn is_evictable(&self, now: Instant) -> bool {
+        self.reader.is_some() && (self.unread.is_empty() || now - self.last_read >= EVICTABLE_AFTER)
     }
 
-    fn is_over(&self, now: Instant) -> bool {
+    fn is_expired(&self, now: Instant) -> bool {
         let idle_max = if self.unread.is_empty() {
-            GIVES_WAY_AFTER
+            EVICTABLE_AFTER
         } else {
             IDLE_MAX
         };
-        self.reader.is_some() && (now - self.asked >= idle_max || now - self.began >= AGE_MAX)
+        self.reader.is_some() && (now - self.last_read >= idle_max || now - self.began >= AGE_MAX)
     }
 }
 
 impl Backups {
-    fn held(&self) -> MutexGuard<'_, Vec<Held>> {
+    fn held(&self) -> MutexGuard<'_, Vec<HeldBackup>> {
         self.held.lock().expect("no panic while the lock is held")
     }
 
@@ -103,26 +103,26 @@ impl Backups {
     }
 
     /// Reserves a slot, evicting an idle or completely read backup if necessary.
-    fn take_place(&self, id: &str, now: Instant) -> Result<(), ReplicaError> {
+    fn reserve_slot(&self, id: &str, now: Instant) -> Result<(), ReplicaError> {
         let mut held = self.held();
         let mut gone = None;
-        if held.len() >= AT_ONCE_MAX {
+        if held.len() >= BACKUPS_MAX {
             let abandoned = (0..held.len())
-                .filter(|at| held[*at].gives_way(now))
-                .min_by_key(|at| held[*at].asked);
+                .filter(|at| held[*at].is_evictable(now))
+                .min_by_key(|at| held[*at].last_read);
             match abandoned {
                 Some(at) => gone = Some(held.remove(at)),
                 None => {
                     return Err(ReplicaError::Overloaded(format!(
-                        "{AT_ONCE_MAX} backups of this node are already in progress"
+                        "{BACKUPS_MAX} backups of this node are already in progress"
                     )));
                 }
             }
         }
-        held.push(Held {
+        held.push(HeldBackup {
             id: id.to_owned(),
             began: now,
-            asked: now,
+            last_read: now,
             reader: None,
             unread: BTreeSet::new(),
         });
@@ -134,13 +134,13 @@ impl Backups {
 
     fn fill(&self, id: &str, reader: Reader, now: Instant) {
         if let Some(held) = self.held().iter_mut().find(|held| held.id == id) {
-            held.asked = now;
+            held.last_read = now;
             held.unread = (1..=reader.pieces()).collect();
             held.reader = Some(reader);
         }
     }
 
-    fn give_up(&self, is_over: impl Fn(&Held) -> bool) -> Vec<Held> {
+    fn release(&self, is_over: impl Fn(&HeldBackup) -> bool) -> Vec<HeldBackup> {
         let mut held = self.held();
         let (over, kept) = held.drain(..).partition(|held| is_over(held));
         *held = kept;
@@ -151,21 +151,21 @@ impl Backups {
     fn reader(&self, id: &str, piece: u64, now: Instant) -> Option<Reader> {
         let mut held = self.held();
         let held = held.iter_mut().find(|held| held.id == id)?;
-        held.asked = now;
+        held.last_read = now;
         held.unread.remove(&piece);
         held.reader.clone()
     }
 }
 
 /// A guard that frees the slot if creating the checkpoint fails.
-struct Place<'a> {
+struct SlotGuard<'a> {
     backups: &'a Backups,
     id: &'a str,
 }
 
-impl Drop for Place<'_> {
+impl Drop for SlotGuard<'_> {
     fn drop(&mut self) {
-        drop(self.backups.give_up(|held| held.id == self.id && held.reader.is_none()));
+        drop(self.backups.release(|held| held.id == self.id && held.reader.is_none()));
     }
 }
 
@@ -177,8 +177,8 @@ impl<S: StateStore> NodeCore<S> {
             return Err(ReplicaError::DiskFull.into());
         }
         let id = uuid::Uuid::now_v7().simple().to_string();
-        self.backups.take_place(&id, Instant::now())?;
-        let place = Place {
+        self.backups.reserve_slot(&id, Instant::now())?;
+        let place = SlotGuard {
             backups: &self.backups,
             id: &id,
         };
@@ -187,17 +187,17 @@ impl<S: StateStore> NodeCore<S> {
             // Do not wait for a majority: this may be the only node left.
             Level::Local | Level::Present => {}
         }
-        let now = self.state.read_once(|view| query::standing(view, SpaceId::MAIN));
+        let now = self.state.read_once(|view| query::progress(view, SpaceId::MAIN));
         let now = now.map_err(|error| ReplicaError::NotReady(error.to_string()))?;
         let (state, path) = (self.state.clone(), self.incoming_dir.join(format!("backup-{id}")));
         let parent = self.incoming_dir.clone();
-        let (has_files, is_local) = (self.own_files().is_some(), level != Level::Linearizable);
+        let (has_files, is_local) = (self.file_storage().is_some(), level != Level::Linearizable);
         let taken = run_blocking(move || {
             std::fs::create_dir_all(&parent)?;
             state.checkpoint(&path).map_err(std::io::Error::other)?;
             let dir = SnapshotDir::adopt(path);
             let index = || {
-                look_at_copy(dir.path(), |view, _| Archive::of(view, &parent, is_local))
+                inspect_checkpoint(dir.path(), |view, _| Archive::of(view, &parent, is_local))
                     .map_err(std::io::Error::other)?
             };
             let archive = has_files.then(index).transpose()?;
@@ -248,7 +248,7 @@ impl<S: StateStore> NodeCore<S> {
         let mut bytes = run_blocking(move || state.read(piece)).await?.unwrap_or_default();
         if let Some(archive) = archive {
             let files = self
-                .own_files()
+                .file_storage()
                 .ok_or_else(|| std::io::Error::other("the node is shutting down"))?;
             files.read_archive(archive, range, &mut bytes).await?;
         }
@@ -257,14 +257,14 @@ impl<S: StateStore> NodeCore<S> {
 }
 
 /// Releases backups that are idle or too old, and all backups while the disk is nearly full.
-pub async fn give_up_backups<S: StateStore>(core: Arc<NodeCore<S>>) {
+pub async fn release_expired_backups<S: StateStore>(core: Arc<NodeCore<S>>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let is_low = core.disk.is_low();
         let now = Instant::now();
         let over = core
             .backups
-            .give_up(|held| held.is_over(now) || held.reader.is_some() && is_low);
+            .release(|held| held.is_expired(now) || held.reader.is_some() && is_low);
         for held in over {
             tracing::info!(id = held.id, is_low, "released the checkpoint of a backup");
         }
@@ -290,29 +290,32 @@ mod tests {
         let backups = Backups::default();
         let mut now = Instant::now();
         for id in ["a", "b"] {
-            backups.take_place(id, now).unwrap();
+            backups.reserve_slot(id, now).unwrap();
             backups.fill(id, reader(&tmp.path().join(id)), now);
         }
-        assert!(matches!(backups.take_place("c", now), Err(ReplicaError::Overloaded(_))));
-        now += GIVES_WAY_AFTER / 2;
+        assert!(matches!(
+            backups.reserve_slot("c", now),
+            Err(ReplicaError::Overloaded(_))
+        ));
+        now += EVICTABLE_AFTER / 2;
         assert_eq!(
             backups.reader("a", 2, now).unwrap().state.read(1).unwrap().unwrap(),
             b"45"
         );
-        now += GIVES_WAY_AFTER / 2;
-        backups.take_place("c", now).unwrap();
+        now += EVICTABLE_AFTER / 2;
+        backups.reserve_slot("c", now).unwrap();
         assert!(backups.reader("b", 1, now).is_none() && !tmp.path().join("b").exists());
         // A backup that was read completely can be evicted immediately.
         backups.fill("c", reader(&tmp.path().join("c")), now);
-        assert!(backups.take_place("d", now).is_err());
+        assert!(backups.reserve_slot("d", now).is_err());
         assert!(backups.reader("a", 1, now).is_some());
-        backups.take_place("d", now).unwrap();
+        backups.reserve_slot("d", now).unwrap();
         assert!(backups.reader("a", 1, now).is_none() && backups.reader("c", 1, now).is_some());
         // A backup whose checkpoint fails frees its slot.
-        drop(Place {
+        drop(SlotGuard {
             backups: &backups,
             id: "d",
         });
-        backups.take_place("e", now).unwrap();
+        backups.reserve_slot("e", now).unwrap();
     }
 }

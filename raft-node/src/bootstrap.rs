@@ -19,16 +19,16 @@ use crate::following::{IdRefused, removed_message};
 use crate::node::NodeCore;
 use crate::peers::connection::{Connection, DialError};
 use crate::peers::frame::Purpose;
-use crate::peers::handshake::{Greeted, HandshakeError};
+use crate::peers::handshake::{HandshakeError, PeerInfo};
 use crate::peers::pool::DIAL_TIMEOUT;
 use crate::types::{Member, Membership, StoredMembership};
 
 /// The delay before peers that are still starting are dialled again.
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How often an empty node dials its peers while it waits for a leader.
-const GREET_EVERY: Duration = Duration::from_secs(1);
+const HANDSHAKE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a node logs that it is waiting for its peers.
-const SAY_AFTER: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Initialises the cluster if this node has the lowest id. Returns when that is done or there is nothing to do. An
 /// error means that this node must not run.
@@ -56,7 +56,7 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
     let mut said = Instant::now();
     loop {
         let others: Vec<_> = initial.iter().filter(|member| member.id != core.book.id).collect();
-        let greeted = join_all(others.iter().map(|member| greet(&core, member))).await;
+        let greeted = join_all(others.iter().map(|member| handshake_with(&core, member))).await;
         let mut members = BTreeMap::from([(core.book.id, core.book.store_id)]);
         let mut missing = Vec::new();
         for (member, greeted) in others.iter().zip(greeted) {
@@ -79,13 +79,13 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
         if missing.is_empty() {
             return initialise(&core, initial, &members).await;
         }
-        if said.elapsed() >= SAY_AFTER {
+        if said.elapsed() >= LOG_INTERVAL {
             tracing::info!(?missing, "waiting for peers before the cluster is initialised");
             said = Instant::now();
         }
         tokio::select! {
             () = core.stopping.cancelled() => return Ok(()),
-            () = tokio::time::sleep(ASK_AGAIN_AFTER) => {}
+            () = tokio::time::sleep(RETRY_DELAY) => {}
         }
     }
 }
@@ -97,21 +97,21 @@ async fn wait_for_leader<S: StateStore>(core: &NodeCore<S>, initial: &[InitialMe
         tokio::select! {
             biased;
             () = core.stopping.cancelled() => return Ok(()),
-            () = tokio::time::sleep(GREET_EVERY) => {}
+            () = tokio::time::sleep(HANDSHAKE_INTERVAL) => {}
         }
         if core.book.has_members() {
             return Ok(());
         }
         let others = initial.iter().filter(|member| member.id != core.book.id);
-        try_join_all(others.map(|member| greet(core, member))).await?;
+        try_join_all(others.map(|member| handshake_with(core, member))).await?;
     }
 }
 
 /// Performs a handshake with a peer. Returns `None` if the peer is not reachable yet.
-pub(crate) async fn greet<S: StateStore>(
+pub(crate) async fn handshake_with<S: StateStore>(
     core: &NodeCore<S>,
     member: &InitialMember,
-) -> Result<Option<Greeted>, IdRefused> {
+) -> Result<Option<PeerInfo>, IdRefused> {
     match Connection::dial(
         member.peer_addr.clone(),
         &core.pool,

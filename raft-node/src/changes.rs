@@ -22,18 +22,18 @@ use quorate_state_machine::version::REPLACES;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout};
 
-pub(crate) use self::decisions::Standing;
+pub(crate) use self::decisions::MemberSet;
 use self::decisions::{check_quorum_with, is_joint};
-pub use self::driver::keep_membership;
+pub use self::driver::drive_membership_changes;
 pub use self::shown::Changes;
-use self::shown::{Pending, Removing, change, removal};
+use self::shown::{Pending, RemovalGuard, change, removal};
 use crate::config::InitialMember;
 use crate::node::NodeCore;
 use crate::peers::admin::{AdminRefusal, AdminReply, Change, ChangeStep};
 use crate::types::{Member, TypeConfig};
 
 /// How often the leader checks whether it can take the next step of a change.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long to wait for a membership entry to commit. The entry may still commit after this time-out.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of members; 3 and 5 are usual. Every write waits for a majority of the voters, and each node
@@ -42,7 +42,7 @@ const MEMBERS_MAX: usize = 9;
 
 impl<S: StateStore> NodeCore<S> {
     /// Returns the membership, or a conflict if it is uncommitted or joint.
-    pub(crate) fn settled(&self) -> Result<Standing, AdminRefusal> {
+    pub(crate) fn stable_membership(&self) -> Result<MemberSet, AdminRefusal> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let effective = &metrics.membership_config;
@@ -51,7 +51,7 @@ impl<S: StateStore> NodeCore<S> {
                 "another change of the membership is under way".to_owned(),
             ));
         }
-        Ok(Standing::of(effective))
+        Ok(MemberSet::of(effective))
     }
 
     /// Returns the nodes that have answered a request that the leader sent within the last `time`, plus the leader
@@ -80,9 +80,9 @@ impl<S: StateStore> NodeCore<S> {
                 metrics.last_log_index.unwrap_or(0),
             )
         };
-        let shown = self.changes.shown();
+        let shown = self.changes.progress();
         let mut changes: Vec<Change> = shown.ended.iter().cloned().collect();
-        let standing = Standing::of(&membership);
+        let standing = MemberSet::of(&membership);
         for (id, member) in standing.nodes.iter().filter(|(id, _)| !standing.voters.contains(id)) {
             let matched = replication.get(id).copied().flatten().map_or(0, |log_id| log_id.index);
             let files = if self.newest_file().is_some() {
@@ -113,7 +113,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Confirms that this node leads, and waits until it has applied everything committed before the call.
-    pub(crate) async fn know_all(&self) -> Result<(), AdminRefusal> {
+    pub(crate) async fn catch_up_as_leader(&self) -> Result<(), AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
@@ -130,23 +130,23 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    pub(crate) async fn add_node_here(
+    pub(crate) async fn add_node_as_leader(
         &self,
         node: InitialMember,
         replaces: Option<u64>,
     ) -> Result<AdminReply, AdminRefusal> {
-        self.know_all().await?;
+        self.catch_up_as_leader().await?;
         let begun = |change| Ok(AdminReply::Begun(change));
         let id = node.id;
-        let _turn = self.changes.turn.lock().await;
-        let pending = self.changes.shown().pending.clone();
+        let _turn = self.changes.membership_lock.lock().await;
+        let pending = self.changes.progress().pending.clone();
         if let Some(mut pending) = pending {
             // A joining node sends this request itself, possibly before the operator says which node it replaces.
             if pending.node == node && pending.replaces.is_none() && replaces.is_some() {
-                let standing = self.settled()?;
+                let standing = self.stable_membership()?;
                 self.check_replaced(&standing, id, replaces).await?;
                 pending.replaces = replaces;
-                self.changes.shown().pending = Some(pending.clone());
+                self.changes.progress().pending = Some(pending.clone());
             }
             return if pending.node == node && (replaces.is_none() || pending.replaces == replaces) {
                 begun(pending.change(ChangeStep::Contacting, pending.detail.clone()))
@@ -162,7 +162,7 @@ impl<S: StateStore> NodeCore<S> {
                 "node {id} was removed from this cluster, and an id is never used again: choose a new id"
             )));
         }
-        let standing = self.settled()?;
+        let standing = self.stable_membership()?;
         let known = standing.nodes.get(&id);
         if let Some(known) = known {
             if (&known.client_url, &known.peer_addr) != (&node.client_url, &node.peer_addr) {
@@ -193,7 +193,7 @@ impl<S: StateStore> NodeCore<S> {
         if let (Some(old), Some(_)) = (replaces, known) {
             // The new node is already a voter, so only the removal of the old one remains.
             drop(_turn);
-            self.remove_node_here(old).await?;
+            self.remove_node_as_leader(old).await?;
             return begun(change(
                 id,
                 replaces,
@@ -222,7 +222,7 @@ impl<S: StateStore> NodeCore<S> {
             )));
         }
         self.check_replaced(&standing, id, replaces).await?;
-        self.check_quorum_in_time(&standing, Some(id), replaces).await?;
+        self.await_live_quorum(&standing, Some(id), replaces).await?;
         let pending = Pending {
             node,
             replaces,
@@ -232,29 +232,29 @@ impl<S: StateStore> NodeCore<S> {
         self.book.set_candidate(Some(pending.node.clone()));
         let begun_change = pending.change(ChangeStep::Contacting, pending.detail.clone());
         tracing::info!(node = id, ?replaces, "adding a node");
-        self.changes.shown().pending = Some(pending);
+        self.changes.progress().pending = Some(pending);
         self.changes.wake.notify_one();
         begun(begun_change)
     }
 
     /// Checks that node `id` may replace the node `replaces` in one change.
-    async fn check_replaced(&self, standing: &Standing, id: u64, replaces: Option<u64>) -> Result<(), AdminRefusal> {
+    async fn check_replaced(&self, standing: &MemberSet, id: u64, replaces: Option<u64>) -> Result<(), AdminRefusal> {
         let Some(old) = replaces else { return Ok(()) };
         if old == id || !standing.voters.contains(&old) {
             return Err(AdminRefusal::Invalid(format!(
                 "cannot replace node {old}: it must be a voter of this cluster, and not the new node itself"
             )));
         }
-        let allowed = self.need_version(REPLACES, "replacing a node in one change").await;
+        let allowed = self.require_version(REPLACES, "replacing a node in one change").await;
         allowed.map_err(AdminRefusal::Conflict)
     }
 
     /// Repeats [`check_quorum_with`] until it passes or a lease has elapsed. Only answers to requests sent after this
     /// call count, so a node that has just died does not count as alive. The waiting keeps a node that a new leader has
     /// not contacted yet from counting as dead.
-    async fn check_quorum_in_time(
+    async fn await_live_quorum(
         &self,
-        standing: &Standing,
+        standing: &MemberSet,
         added: Option<u64>,
         removed: Option<u64>,
     ) -> Result<(), AdminRefusal> {
@@ -265,26 +265,26 @@ impl<S: StateStore> NodeCore<S> {
             if checked.is_ok() || began.elapsed() >= self.contact.lease() {
                 return checked;
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    pub(crate) async fn remove_node_here(&self, id: u64) -> Result<AdminReply, AdminRefusal> {
-        self.know_all().await?;
+    pub(crate) async fn remove_node_as_leader(&self, id: u64) -> Result<AdminReply, AdminRefusal> {
+        self.catch_up_as_leader().await?;
         // Wait for any attempt to make the node a learner, because such an attempt cannot be cancelled.
-        let _turn = self.changes.turn.lock().await;
+        let _turn = self.changes.membership_lock.lock().await;
         let pending = {
-            let mut shown = self.changes.shown();
+            let mut shown = self.changes.progress();
             let is_pending = shown.pending.as_ref().is_some_and(|pending| pending.node.id == id);
             if is_pending { shown.pending.take() } else { None }
         };
         if let Some(pending) = pending {
             self.book.set_candidate(None);
             self.changes
-                .end(pending.change(ChangeStep::Failed, "the change was cancelled".to_owned()));
+                .record_finished(pending.change(ChangeStep::Failed, "the change was cancelled".to_owned()));
             return Ok(AdminReply::Done);
         }
-        let standing = self.settled()?;
+        let standing = self.stable_membership()?;
         if !standing.nodes.contains_key(&id) {
             return Err(AdminRefusal::NotFound(format!(
                 "node {id} is not a member of this cluster"
@@ -300,7 +300,7 @@ impl<S: StateStore> NodeCore<S> {
                     "node {other} is being added: one change at a time"
                 )));
             }
-            self.check_quorum_in_time(&standing, None, Some(id)).await?;
+            self.await_live_quorum(&standing, None, Some(id)).await?;
             if !self.have_all_files(&(&standing.voters - &[id].into())).await {
                 return Err(AdminRefusal::Conflict(
                     "the remaining nodes are still copying files: try again later".to_owned(),
@@ -309,17 +309,18 @@ impl<S: StateStore> NodeCore<S> {
         }
         if id == self.book.id {
             // Let the next leader remove this node, so that writes do not wait for an election.
-            self.transfer_here(None).await?;
+            self.transfer_as_leader(None).await?;
             return Err(AdminRefusal::NotLeader);
         }
         let change = match is_voter {
             true => ChangeMembers::RemoveVoters([id].into()),
             false => ChangeMembers::RemoveNodes([id].into()),
         };
-        let shown_while = Removing::of(&self.changes, id);
+        let shown_while = RemovalGuard::of(&self.changes, id);
         self.commit_change(change).await?;
         drop(shown_while);
-        self.changes.end(removal(id, ChangeStep::Done, "the node was removed"));
+        self.changes
+            .record_finished(removal(id, ChangeStep::Done, "the node was removed"));
         Ok(AdminReply::Done)
     }
 
@@ -328,7 +329,7 @@ impl<S: StateStore> NodeCore<S> {
         let retain = false;
         match timeout(COMMIT_TIMEOUT, self.raft.change_membership(change, retain)).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(error)) => Err(explain(error)),
+            Ok(Err(error)) => Err(to_refusal(error)),
             Err(_) => Err(AdminRefusal::Unknown(
                 "no majority confirmed the change in time; it may still be committed".to_owned(),
             )),
@@ -336,15 +337,15 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-pub(crate) fn busy() -> AdminRefusal {
+pub(crate) fn change_in_progress() -> AdminRefusal {
     AdminRefusal::Conflict("another change of the membership is under way".to_owned())
 }
 
-fn explain(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> AdminRefusal {
+fn to_refusal(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> AdminRefusal {
     match error {
         RaftError::APIError(ClientWriteError::ForwardToLeader(_)) => AdminRefusal::NotLeader,
         RaftError::APIError(ClientWriteError::ChangeMembershipError(error)) => match error {
-            ChangeMembershipError::InProgress(_) => busy(),
+            ChangeMembershipError::InProgress(_) => change_in_progress(),
             other => AdminRefusal::Conflict(other.to_string()),
         },
         other => AdminRefusal::Unknown(other.to_string()),

@@ -9,7 +9,7 @@ use quorate_state_machine::planted::{Bug, is_planted};
 use tokio::time::Instant;
 
 /// A wall clock, in milliseconds since 1970. It may jump, so it is used for timestamps, not for expiry.
-pub type Wall = Arc<dyn Fn() -> u64 + Send + Sync>;
+pub type WallClock = Arc<dyn Fn() -> u64 + Send + Sync>;
 
 /// A node's clock, used to stamp proposals and to find out what has expired.
 ///
@@ -19,7 +19,7 @@ pub type Wall = Arc<dyn Fn() -> u64 + Send + Sync>;
 pub struct Clock {
     /// The current or most recent leadership. The lock is held only for a comparison, never across an await.
     current: Arc<Mutex<Option<Leadership>>>,
-    wall: Wall,
+    wall: WallClock,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +48,7 @@ impl Leadership {
 }
 
 impl Clock {
-    pub fn new(wall: Wall) -> Self {
+    pub fn new(wall: WallClock) -> Self {
         Self {
             current: Arc::default(),
             wall,

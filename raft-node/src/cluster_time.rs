@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_state_machine::planted::{Bug, is_planted};
 use tokio::time::Instant;
 
-use crate::clock::Wall;
+use crate::clock::WallClock;
 
 /// A clock counts as wrong if it differs from the cluster's time by more than this.
 pub(crate) const OFFSET_MAX_MS: u64 = 2000;
@@ -20,13 +20,13 @@ const EARLIEST_MS: u64 = 1_735_689_600_000;
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
 pub(crate) struct ClusterTime {
-    own: Wall,
+    own: WallClock,
     /// The lock is held only for a look-up, never across an await.
-    known: Mutex<Known>,
+    known: Mutex<Readings>,
 }
 
 #[derive(Default)]
-struct Known {
+struct Readings {
     /// Each member's last clock reading, and when it was taken. Readings are extrapolated with the monotonic clock,
     /// also while the member is down.
     peers: BTreeMap<u64, (u64, Instant)>,
@@ -34,7 +34,7 @@ struct Known {
 }
 
 impl ClusterTime {
-    pub(crate) fn new(own: Wall) -> Self {
+    pub(crate) fn new(own: WallClock) -> Self {
         Self {
             own,
             known: Mutex::default(),
@@ -63,20 +63,20 @@ impl ClusterTime {
     }
 
     /// Records a peer's clock reading, which has just arrived in reply to a request sent at `sent`.
-    pub(crate) fn measured(&self, peer: u64, wall_ms: u64, sent: Instant) {
+    pub(crate) fn record_reading(&self, peer: u64, wall_ms: u64, sent: Instant) {
         let round_trip = sent.elapsed();
         if round_trip <= ROUND_TRIP_MAX {
-            self.known().peers.insert(peer, (wall_ms, sent + round_trip / 2));
+            self.readings().peers.insert(peer, (wall_ms, sent + round_trip / 2));
         }
     }
 
     pub(crate) fn retain(&self, is_member: impl Fn(u64) -> bool) {
-        self.known().peers.retain(|id, _| is_member(*id));
+        self.readings().peers.retain(|id, _| is_member(*id));
     }
 
     pub(crate) fn warn_of_wrong_clocks(&self) {
         let offset_ms = self.offset_ms();
-        let mut known = self.known();
+        let mut known = self.readings();
         if offset_ms.unsigned_abs() > OFFSET_MAX_MS && known.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
             known.warned = Some(Instant::now());
             tracing::warn!(
@@ -89,7 +89,7 @@ impl ClusterTime {
     /// Returns the median of all clocks. Of two middle values it takes the earlier one: a stamp that is too late hides
     /// all later messages of its room from `?at=`, while one that is too early misplaces only its own message.
     fn median_ms(&self, own: u64) -> u64 {
-        let known = self.known();
+        let known = self.readings();
         let since_ms = |at: &Instant| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX);
         let peers = known.peers.values().map(|(ms, at)| ms.saturating_add(since_ms(at)));
         let mut clocks: Vec<u64> = peers.chain([own]).filter(|ms| *ms >= EARLIEST_MS).collect();
@@ -97,7 +97,7 @@ impl ClusterTime {
         clocks.get(clocks.len().saturating_sub(1) / 2).copied().unwrap_or(own)
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn readings(&self) -> MutexGuard<'_, Readings> {
         self.known.lock().expect("nothing panics while it holds the lock")
     }
 }
@@ -116,7 +116,7 @@ mod tests {
     fn time(own: u64, peers: &[u64]) -> ClusterTime {
         let time = ClusterTime::new(Arc::new(move || own));
         for (peer, wall_ms) in (2..).zip(peers) {
-            time.measured(peer, *wall_ms, Instant::now());
+            time.record_reading(peer, *wall_ms, Instant::now());
         }
         time
     }
@@ -147,7 +147,7 @@ mod tests {
         let time = time(NOW + YEAR, &[NOW]);
         let sent = Instant::now();
         advance(Duration::from_secs(60)).await;
-        time.measured(2, NOW, sent);
+        time.record_reading(2, NOW, sent);
         assert_eq!(time.now_ms(), NOW + 60_000);
     }
 }

@@ -16,13 +16,13 @@ use quorate_storage::state::StateStore;
 use rand::{Rng, RngExt};
 use tokio::time::{Instant, timeout};
 
-pub use self::wanted::Compaction;
+pub use self::wanted::CompactionTrigger;
 use crate::node::NodeCore;
-use crate::runtime::Dice;
+use crate::runtime::SeededRng;
 use crate::snapshots::Snapshots;
 use crate::tasks::run_blocking;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between a snapshot and the next one triggered by log size. Each snapshot costs a flush.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
 /// The log bytes to keep when the disk is nearly full or an operator asks for a snapshot. This is enough for a follower
@@ -59,17 +59,17 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
     loop {
         tokio::select! {
             () = core.compaction.wake.notified() => {}
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(CHECK_INTERVAL) => {}
         }
-        let asked = core.compaction.asked.swap(false, Ordering::Relaxed);
-        let room_needed = core.compaction.room_needed.swap(false, Ordering::Relaxed);
+        let asked = core.compaction.requested.swap(false, Ordering::Relaxed);
+        let room_needed = core.compaction.space_needed.swap(false, Ordering::Relaxed);
         let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
         // The receiver of a snapshot needs the entries after it. So postpone compaction during a transfer, unless the
         // log has grown to twice its limit.
         let far_too_long = log.index_to_keep_bytes(bounds.bytes_max.saturating_mul(2)).is_some();
         let sending = core.pool.transfers.sending() > 0 && !far_too_long;
-        let too_long = !paused && !sending && log.index_to_keep_bytes(earliest(bounds.bytes_max)).is_some() && {
-            let too_much = *too_much.get_or_insert_with(|| earlier(bounds.bytes_max, &mut Dice));
+        let too_long = !paused && !sending && log.index_to_keep_bytes(threshold_min(bounds.bytes_max)).is_some() && {
+            let too_much = *too_much.get_or_insert_with(|| random_threshold(bounds.bytes_max, &mut SeededRng));
             log.index_to_keep_bytes(too_much).is_some()
         };
         // Check the age only occasionally. Otherwise every second would bring a snapshot to purge one second of
@@ -109,14 +109,14 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
     }
 }
 
-fn earliest(bytes_max: u64) -> u64 {
+fn threshold_min(bytes_max: u64) -> u64 {
     bytes_max - bytes_max / 8
 }
 
 /// Returns a random threshold up to an eighth below `bytes_max`. All nodes have the same log, so with the same
 /// threshold they would all take a snapshot at the same moment.
-fn earlier(bytes_max: u64, dice: &mut impl Rng) -> u64 {
-    dice.random_range(earliest(bytes_max)..=bytes_max)
+fn random_threshold(bytes_max: u64, dice: &mut impl Rng) -> u64 {
+    dice.random_range(threshold_min(bytes_max)..=bytes_max)
 }
 
 async fn compact<S: StateStore>(
@@ -163,9 +163,9 @@ mod tests {
 
     #[test]
     fn a_snapshot_comes_up_to_an_eighth_earlier_than_the_bound_and_never_later() {
-        let drawn: Vec<u64> = (0..1000).map(|_| earlier(800, &mut Dice)).collect();
+        let drawn: Vec<u64> = (0..1000).map(|_| random_threshold(800, &mut SeededRng)).collect();
         assert!(drawn.iter().all(|bytes| (700..=800).contains(bytes)), "{drawn:?}");
         assert!(drawn.iter().any(|bytes| *bytes < 750) && drawn.iter().any(|bytes| *bytes > 750));
-        assert_eq!(earlier(0, &mut Dice), 0);
+        assert_eq!(random_threshold(0, &mut SeededRng), 0);
     }
 }

@@ -30,7 +30,7 @@ const TIMEOUT_MS_MAX: u64 = 60_000;
 /// briefly catches up from the log instead of a snapshot.
 pub const LOG_BYTES_MAX: u64 = 512 << 20;
 /// The smallest accepted log limit. A smaller log would be purged while followers still read it.
-const LOG_BYTES_LEAST: u64 = 1 << 20;
+const LOG_BYTES_MIN: u64 = 1 << 20;
 /// The default maximum age of log entries, in seconds: one day.
 pub const LOG_AGE_MAX_S: u64 = 24 * 3600;
 /// The default retention of the journal, in seconds: one week. A reader of the journal may be away for this long.
@@ -41,7 +41,7 @@ pub const JOURNAL_CHANGES_MAX: u64 = 100_000_000;
 /// then: the buffers of log and state, and a snapshot.
 pub const DISK_FREE_MIN: u64 = 256 << 20;
 /// The smallest accepted block cache. In a smaller one, the filters and indexes alone would evict each other.
-const BLOCK_CACHE_BYTES_LEAST: u64 = 8 << 20;
+const BLOCK_CACHE_BYTES_MIN: u64 = 8 << 20;
 /// The largest accepted block cache. A larger value is almost certainly a typo.
 const BLOCK_CACHE_BYTES_MAX: u64 = 1 << 40;
 /// The default interval at which the leader compares the states of all nodes, in seconds.
@@ -232,9 +232,7 @@ impl Config {
             refuse!("https:// client URLs are supported only from cluster version {ENCRYPTED_URLS} on");
         }
         if self.accounts.enforced && self.accounts.root_token.is_none() {
-            refuse!(
-                "root-token-file: required when accounts are enforced, because the administrator needs a token"
-            );
+            refuse!("root-token-file: required when accounts are enforced, because the administrator needs a token");
         }
         if !(SESSION_TTL_MS_MIN..=SESSION_TTL_MS_MAX).contains(&self.accounts.session_ttl_ms) {
             refuse!(
@@ -252,12 +250,12 @@ impl Config {
         if self.data_dir.as_os_str().is_empty() {
             refuse!("data-dir: must not be empty");
         }
-        if self.log_bytes_max < LOG_BYTES_LEAST {
-            refuse!("log-bytes-max: {} is less than {LOG_BYTES_LEAST}", self.log_bytes_max);
+        if self.log_bytes_max < LOG_BYTES_MIN {
+            refuse!("log-bytes-max: {} is less than {LOG_BYTES_MIN}", self.log_bytes_max);
         }
-        if !(BLOCK_CACHE_BYTES_LEAST..=BLOCK_CACHE_BYTES_MAX).contains(&self.block_cache_bytes) {
+        if !(BLOCK_CACHE_BYTES_MIN..=BLOCK_CACHE_BYTES_MAX).contains(&self.block_cache_bytes) {
             refuse!(
-                "block-cache-bytes: {} is not between {BLOCK_CACHE_BYTES_LEAST} and {BLOCK_CACHE_BYTES_MAX}",
+                "block-cache-bytes: {} is not between {BLOCK_CACHE_BYTES_MIN} and {BLOCK_CACHE_BYTES_MAX}",
                 self.block_cache_bytes
             );
         }
@@ -465,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn an_initial_cluster_is_read_as_it_stands() {
+    fn an_initial_cluster_is_parsed_verbatim() {
         let members = parse_initial_cluster(THREE).expect("three nodes");
         assert_eq!(members.len(), 3);
         assert_eq!(members[2].id, 3);
@@ -474,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_in_the_initial_cluster_is_named() {
+    fn an_error_in_the_initial_cluster_is_named() {
         for (text, word) in [
             ("", "ID=PEER=URL"),
             ("1=a:1", "ID=PEER=URL"),
@@ -619,7 +617,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_whose_url_does_not_fit_its_port_says_so() {
+    fn an_http_url_with_tls_causes_a_warning() {
         let mut config = config();
         let files = KeyFiles {
             cert: "c".into(),

@@ -11,9 +11,9 @@ const RESERVE: u64 = 1536;
 const TRANSFERS_MIN: usize = 4;
 
 /// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and warns.
-pub(crate) fn fit(limits: &mut Limits) {
+pub(crate) fn fit_limits(limits: &mut Limits) {
     let Some(limit) = raise_or_warn() else { return };
-    let wanted = wanted(limits);
+    let wanted = required_limit(limits);
     if limit < wanted {
         shrink(limits, limit);
         tracing::warn!(
@@ -28,14 +28,14 @@ pub(crate) fn fit(limits: &mut Limits) {
 
 /// Returns the open-file limit that `limits` needs. An upload or a download needs a file in addition to its connection.
 /// An outgoing connection briefly has a second socket while it tries IPv4 and IPv6, or replaces an idle connection.
-pub(crate) fn wanted(limits: &Limits) -> u64 {
+pub(crate) fn required_limit(limits: &Limits) -> u64 {
     (limits.connections_max + limits.uploads_max + limits.downloads_max + 2 * limits.outgoing_max()) as u64 + RESERVE
 }
 
 /// Scales all client limits down by the same factor to fit `limit`. The reserve takes at most three quarters of
 /// `limit`.
 fn shrink(limits: &mut Limits, limit: u64) {
-    let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), wanted(limits) - RESERVE);
+    let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), required_limit(limits) - RESERVE);
     let scaled = |bound: usize| usize::try_from(bound as u64 * available / needed).unwrap_or(bound);
     limits.connections_max = scaled(limits.connections_max);
     limits.streams_max = scaled(limits.streams_max);
@@ -45,7 +45,7 @@ fn shrink(limits: &mut Limits, limit: u64) {
 }
 
 /// Raises the soft limit to the hard one, and warns if `connections_max` and the reserve together exceed it.
-pub fn make_room(connections_max: usize) {
+pub fn raise_for_connections(connections_max: usize) {
     let wanted = connections_max as u64 + RESERVE;
     if let Some(limit) = raise_or_warn().filter(|limit| *limit < wanted) {
         tracing::warn!(
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_and_outgoing_requests_leave_the_reserve_and_streams_leave_connections() {
+    fn shrunk_limits_keep_the_reserve() {
         for (limit, reserve) in [(1024, 760), (4096, RESERVE), (16_384, RESERVE)] {
             let mut limits = Limits::default();
             shrink(&mut limits, limit);

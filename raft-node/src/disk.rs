@@ -19,17 +19,17 @@ use crate::node::NodeCore;
 
 /// How often free space is checked. At its top rate of about 200 MB/s a node writes 100 MB in this time, which is less
 /// than the default low-water mark.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Writes resume when free space reaches five quarters of the low-water mark. The margin prevents flapping.
-const ENOUGH_QUARTERS: u64 = 5;
+const RESUME_QUARTERS: u64 = 5;
 /// While the disk is nearly full, a snapshot is taken and deleted data is compacted this often.
-const MAKE_ROOM_EVERY: Duration = Duration::from_secs(5);
+const RECLAIM_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the age of the oldest unsynced log write is checked.
-const WATCH_EVERY: Duration = Duration::from_millis(50);
+const HANG_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 fn low(was_low: bool, free: u64, min: u64) -> bool {
     let enough = if was_low {
-        min.saturating_mul(ENOUGH_QUARTERS) / 4
+        min.saturating_mul(RESUME_QUARTERS) / 4
     } else {
         min
     };
@@ -42,7 +42,7 @@ pub type OldestUnsynced = Arc<dyn Fn() -> Option<Duration> + Send + Sync>;
 
 /// Keeps the disk guard up to date with this node's free space. `min` is the low-water mark in bytes.
 pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: FreeBytes, min: u64) {
-    let mut ticks = tokio::time::interval(LOOK_EVERY);
+    let mut ticks = tokio::time::interval(SPACE_CHECK_INTERVAL);
     let mut made_room = None::<Instant>;
     loop {
         ticks.tick().await;
@@ -51,7 +51,7 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
                 core.disk.spare.store(free.saturating_sub(min), Ordering::Relaxed);
                 let was_low = core.disk.is_low();
                 let is_low = low(was_low, free, min);
-                core.disk.own.store(is_low, Ordering::Relaxed);
+                core.disk.own_low.store(is_low, Ordering::Relaxed);
                 if is_low && !was_low {
                     tracing::warn!(
                         free,
@@ -60,7 +60,7 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
                     );
                 }
                 // Repeat this, because data deleted in the meantime frees its space only at the next compaction.
-                if is_low && made_room.is_none_or(|at| at.elapsed() >= MAKE_ROOM_EVERY) {
+                if is_low && made_room.is_none_or(|at| at.elapsed() >= RECLAIM_INTERVAL) {
                     made_room = Some(Instant::now());
                     core.compaction.make_room();
                 }
@@ -79,7 +79,7 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
     let mut was_hanging = false;
     let mut behind_since = None::<Instant>;
-    let mut ticks = tokio::time::interval(WATCH_EVERY);
+    let mut ticks = tokio::time::interval(HANG_CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;

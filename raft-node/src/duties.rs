@@ -8,33 +8,33 @@ use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
 use tokio::sync::watch;
 
-use crate::backups::give_up_backups;
-use crate::changes::keep_membership;
+use crate::backups::release_expired_backups;
+use crate::changes::drive_membership_changes;
 use crate::compaction::{LogBounds, keep_log_bounded};
 use crate::config::{Config, InitialMember};
 use crate::disk::{FreeBytes, OldestUnsynced, watch_hangs, watch_space};
 use crate::expiry::sweep_expired;
-use crate::failover::{keep_ready, watch_leader};
+use crate::failover::{keep_connections_open, watch_leader};
 use crate::following::{follow_membership, follow_removals, watch_core};
-use crate::forgetting::forget_what_is_to_go;
+use crate::forgetting::enforce_retention;
 use crate::journal::{JournalBounds, keep_journal_bounded};
 use crate::metrics::VerifyMetrics;
-use crate::moves::say_who_is_missing;
+use crate::moves::log_unreachable_peers;
 use crate::node::NodeCore;
 use crate::peer_notes;
-use crate::refusal::end_when_refused;
+use crate::refusal::exit_when_refused;
 use crate::reports::collect_reports_regularly;
 use crate::snapshots::Snapshots;
 use crate::start::OnClusterId;
 use crate::state_machine::Removed;
-use crate::survey::survey_members;
-use crate::tasks::spawn_vital;
-use crate::verify::verify_now_and_then;
-use crate::waits::give_up_earlier_runs;
-use crate::whispers::tell_the_others;
+use crate::survey::poll_members_while_leading;
+use crate::tasks::spawn_critical;
+use crate::verify::verify_periodically;
+use crate::waits::drop_orphaned_waiters_at_start;
+use crate::whispers::send_gossip;
 
 /// What the background tasks need in addition to the node itself.
-pub(crate) struct Duties<L, S> {
+pub(crate) struct BackgroundTasks<L, S> {
     pub(crate) own: InitialMember,
     pub(crate) log: L,
     pub(crate) snapshots: Snapshots<S>,
@@ -42,13 +42,13 @@ pub(crate) struct Duties<L, S> {
     pub(crate) free_bytes: FreeBytes,
     pub(crate) oldest_unsynced: OldestUnsynced,
     pub(crate) on_cluster_id: OnClusterId,
-    pub(crate) compared: VerifyMetrics,
+    pub(crate) verify_metrics: VerifyMetrics,
     /// `None` if the stores are in memory.
     pub(crate) dir: Option<Arc<NodeDir>>,
 }
 
-impl<L: LogStore, S: StateStore> Duties<L, S> {
-    pub(crate) fn begin(self, config: &Config, core: &Arc<NodeCore<S>>) {
+impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
+    pub(crate) fn spawn(self, config: &Config, core: &Arc<NodeCore<S>>) {
         let node = || core.clone();
         let log_bounds = LogBounds {
             bytes_max: config.log_bytes_max,
@@ -70,16 +70,20 @@ impl<L: LogStore, S: StateStore> Duties<L, S> {
         begin(
             core,
             "watching for a refusal",
-            end_when_refused(node(), self.dir.clone()),
+            exit_when_refused(node(), self.dir.clone()),
         );
         if let Some(dir) = self.dir {
             begin(core, "storing notes on peers", peer_notes::keep_stored(node(), dir));
         }
-        begin(core, "keeping the membership", keep_membership(node(), self.own));
-        begin(core, "looking for a leader", say_who_is_missing(node()));
+        begin(
+            core,
+            "keeping the membership",
+            drive_membership_changes(node(), self.own),
+        );
+        begin(core, "looking for a leader", log_unreachable_peers(node()));
         begin(core, "watching the leader", watch_leader(node()));
         if core.pool.transport.is_slow_to_open() {
-            begin(core, "keeping connections ready", keep_ready(node()));
+            begin(core, "keeping connections ready", keep_connections_open(node()));
         }
         begin(
             core,
@@ -91,16 +95,16 @@ impl<L: LogStore, S: StateStore> Duties<L, S> {
             "watching the disk's space",
             watch_space(node(), self.free_bytes, config.disk_free_min),
         );
-        begin(core, "polling the members", survey_members(node()));
+        begin(core, "polling the members", poll_members_while_leading(node()));
         begin(core, "cleaning up expired items", sweep_expired(node()));
         begin(
             core,
             "keeping the journal bounded",
             keep_journal_bounded(node(), journal_bounds),
         );
-        begin(core, "sending gossip", tell_the_others(node()));
-        begin(core, "releasing old backups", give_up_backups(node()));
-        begin(core, "enforcing retention", forget_what_is_to_go(node()));
+        begin(core, "sending gossip", send_gossip(node()));
+        begin(core, "releasing old backups", release_expired_backups(node()));
+        begin(core, "enforcing retention", enforce_retention(node()));
         begin(
             core,
             "watching for a disk that hangs",
@@ -111,14 +115,14 @@ impl<L: LogStore, S: StateStore> Duties<L, S> {
             begin(
                 core,
                 "comparing the states",
-                verify_now_and_then(node(), every, self.compared),
+                verify_periodically(node(), every, self.verify_metrics),
             );
         }
-        tokio::spawn(give_up_earlier_runs(node()));
+        tokio::spawn(drop_orphaned_waiters_at_start(node()));
         tokio::spawn(watch_core(node()));
     }
 }
 
 fn begin<S: StateStore>(core: &NodeCore<S>, name: &'static str, duty: impl Future<Output = ()> + Send + 'static) {
-    spawn_vital(name, core.on_fatal.clone(), duty);
+    spawn_critical(name, core.on_fatal.clone(), duty);
 }

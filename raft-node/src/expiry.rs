@@ -12,8 +12,8 @@ use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::own_command::{OF_THE_NODE, own_command};
-use crate::state_machine::AppliedNow;
+use crate::own_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::state_machine::AppliedState;
 
 /// A tick that is not committed within this time is proposed again. A duplicate tick is harmless.
 const TICK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -57,7 +57,7 @@ async fn sleep_for(time: Option<Duration>) {
 impl<S: StateStore> NodeCore<S> {
     /// Returns the time until the next tick is due, by this leader's clock. Returns `None` if nothing will expire or
     /// this node does not lead. A call at the start of a leadership also starts that clock.
-    fn until_next_expiry(&self, now: &AppliedNow) -> Option<Duration> {
+    fn until_next_expiry(&self, now: &AppliedState) -> Option<Duration> {
         if !self.leads() || now.version < LOCKS_SESSIONS_EDITS {
             return None;
         }
@@ -75,7 +75,12 @@ impl<S: StateStore> NodeCore<S> {
         let deadline = Instant::now() + TICK_TIMEOUT;
         match self
             .proposer
-            .propose(own_command(Command::Tick(Tick), OF_THE_NODE).encode().into(), deadline)
+            .propose(
+                internal_command(Command::Tick(Tick), INTERNAL_REQUEST_ID)
+                    .encode()
+                    .into(),
+                deadline,
+            )
             .await
         {
             Ok(outcome) => match outcome.response {

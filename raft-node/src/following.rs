@@ -63,7 +63,7 @@ pub(crate) async fn follow_removals<S: StateStore>(core: Arc<NodeCore<S>>, mut r
     loop {
         let now = removed.borrow_and_update().clone();
         if now.contains_key(&core.book.id) {
-            core.end_for_refused_id(removed_message(core.book.id, core.book.id));
+            core.exit_for_refused_id(removed_message(core.book.id, core.book.id));
         }
         core.book.set_removed(now);
         if removed.changed().await.is_err() {
@@ -79,7 +79,7 @@ pub(crate) struct IdRefused(pub(crate) String);
 
 impl<S: StateStore> NodeCore<S> {
     /// Stops the node with an [`IdRefused`] error.
-    pub(crate) fn end_for_refused_id(&self, reason: String) {
+    pub(crate) fn exit_for_refused_id(&self, reason: String) {
         self.is_id_refused.store(true, Ordering::Release);
         (self.on_fatal)(reason);
     }

@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use quorate_state_machine::apply::{Response, Swept};
-use quorate_state_machine::purges::{Task, next_task};
+use quorate_state_machine::purges::{RedactionStep, next_task};
 use quorate_state_machine::{
     AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom, files, retention,
 };
-use quorate_storage::aside_if;
+use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::own_command::{OF_THE_NODE, own_command};
+use crate::own_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// How often the leader checks for pending redactions. A check is usually one read.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the rooms with a retention limit are checked.
 const TRIM_EVERY: Duration = Duration::from_secs(20);
 /// The number of such rooms that are checked per read.
@@ -33,10 +33,10 @@ const REDACTIONS_AT_ONCE: usize = 64;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs redactions and retention whenever this node leads.
-pub(crate) async fn forget_what_is_to_go<S: StateStore>(core: Arc<NodeCore<S>>) {
+pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut trimmed = Instant::now();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         if !core.leads() {
             continue;
         }
@@ -53,7 +53,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Redacts the next batch of messages. Returns whether more work may be ready.
     async fn redact_next(&self) -> bool {
         let look = || self.state.read(|view| next_task(view, SpaceId::MAIN, MESSAGES_AT_ONCE));
-        let task = match aside_if(true, look) {
+        let task = match block_in_place_if(true, look) {
             Ok(Some(task)) => task,
             Ok(None) => return false,
             Err(error) => {
@@ -61,7 +61,7 @@ impl<S: StateStore> NodeCore<S> {
                 return false;
             }
         };
-        let Task {
+        let RedactionStep {
             room,
             began,
             room_name,
@@ -70,7 +70,7 @@ impl<S: StateStore> NodeCore<S> {
         } = task;
         let redact = messages.into_iter().map(|seq| {
             let room = room_name.clone();
-            self.do_itself(Command::RedactMessage(RedactMessage { room, seq }))
+            self.propose_own(Command::RedactMessage(RedactMessage { room, seq }))
         });
         let answers: Vec<Option<Result<Response, _>>> = futures::stream::iter(redact)
             .buffer_unordered(REDACTIONS_AT_ONCE)
@@ -87,24 +87,24 @@ impl<S: StateStore> NodeCore<S> {
             next,
             redacted,
         };
-        self.do_itself(Command::AdvanceRedactions(advance)).await.is_some()
+        self.propose_own(Command::AdvanceRedactions(advance)).await.is_some()
     }
 
     async fn trim_rooms(&self) {
         let mut after: Option<RoomId> = None;
         loop {
-            let now_ms = self.applied.borrow().reckoned_ms();
+            let now_ms = self.applied.borrow().estimated_ms();
             let look = || {
                 self.state
-                    .read(|view| retention::overdue(view, SpaceId::MAIN, now_ms, after, ROOMS_AT_ONCE))
+                    .read(|view| retention::rooms_to_trim(view, SpaceId::MAIN, now_ms, after, ROOMS_AT_ONCE))
             };
-            let (rooms, last) = match aside_if(true, look) {
+            let (rooms, last) = match block_in_place_if(true, look) {
                 Ok(found) => found,
                 Err(error) => return (self.on_fatal)(error.to_string()),
             };
             for room in rooms {
                 while let Some(Ok(Response::Swept(Swept { more: true }))) =
-                    self.do_itself(Command::TrimRoom(TrimRoom { room })).await
+                    self.propose_own(Command::TrimRoom(TrimRoom { room })).await
                 {}
             }
             match last {
@@ -115,19 +115,19 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     async fn sweep_files(&self) {
-        let now_ms = self.applied.borrow().reckoned_ms();
+        let now_ms = self.applied.borrow().estimated_ms();
         let look = || self.state.read(|view| files::is_sweep_due(view, SpaceId::MAIN, now_ms));
-        match aside_if(true, look) {
+        match block_in_place_if(true, look) {
             Ok(true) => {}
             Ok(false) => return,
             Err(error) => return (self.on_fatal)(error.to_string()),
         }
-        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.do_itself(SweepFiles.into()).await {}
+        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(SweepFiles.into()).await {}
     }
 
     /// Proposes a command as this node. Returns `None` if no majority confirmed it, or this node has lost leadership.
-    async fn do_itself(&self, command: Command) -> Option<Result<Response, quorate_state_machine::Rejection>> {
-        let command = own_command(command, OF_THE_NODE).encode();
+    async fn propose_own(&self, command: Command) -> Option<Result<Response, quorate_state_machine::Rejection>> {
+        let command = internal_command(command, INTERNAL_REQUEST_ID).encode();
         let deadline = Instant::now() + TIMEOUT;
         match self.proposer.propose(command.into(), deadline).await {
             Ok(outcome) => Some(outcome.response),

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures::future::join_all;
-use quorate_state_machine::{NewLife, SpaceId, query};
+use quorate_state_machine::{NewEpoch, SpaceId, query};
 use quorate_storage::log::{LogId, LogStore, Vote};
 use quorate_storage::state::{Applied, StateStore};
 use tokio::sync::{oneshot, watch};
@@ -25,26 +25,26 @@ use crate::membership::MembershipRecord;
 use crate::metrics::PeerMetrics;
 use crate::peers::connection::{Connection, DialError};
 use crate::peers::frame::Purpose;
-use crate::peers::handshake::{Greeted, HANDSHAKE_TIMEOUT, HandshakeError, welcome};
+use crate::peers::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, PeerInfo, handshake_incoming};
 use crate::peers::pool::DIAL_TIMEOUT;
 use crate::peers::transport::{BoxListener, SharedTransport};
-use crate::peers::{PeerBook, Pool};
+use crate::peers::{MemberList, Pool};
 use crate::supervisor::Supervisor;
 use crate::types::{Member, Membership, StoredMembership, to_raft_log_id};
 
 /// The delay before peers are dialled again.
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How often the node logs which peers it is waiting for.
-const SAY_AFTER: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// 2020-01-01. A clock that shows an earlier time was never set.
 const EARLIEST_US: u64 = 1_577_836_800_000_000;
 const DAY_US: u64 = 24 * 3600 * 1_000_000;
 
 /// Starts a new epoch in a stored state that no node is using. Afterwards the state has no applied log id.
-pub fn begin_new_life<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
-    let revision = state.read_once(|view| query::standing(view, SpaceId::MAIN))?.revision;
-    let mut life = NewLife::at(beyond(revision.0, begins_us));
+pub fn begin_new_epoch<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
+    let revision = state.read_once(|view| query::progress(view, SpaceId::MAIN))?.revision;
+    let mut life = NewEpoch::at(first_revision_of_epoch(revision.0, begins_us));
     while let Some(changes) = state.read_once(|view| life.next(view))? {
         state.write(changes, &Applied::default())?;
     }
@@ -55,7 +55,7 @@ pub fn begin_new_life<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Resul
 /// clock was or is wrong, the time may not exceed the state's revision. The old cluster has probably used the next
 /// revisions, so at least a day is then skipped. The rest of the offset varies with the time, so that two restores of
 /// one backup still differ.
-fn beyond(revision: u64, now_us: u64) -> u64 {
+fn first_revision_of_epoch(revision: u64, now_us: u64) -> u64 {
     let used = revision.max(EARLIEST_US);
     match now_us > used {
         true => now_us,
@@ -64,7 +64,7 @@ fn beyond(revision: u64, now_us: u64) -> u64 {
 }
 
 /// The node that bootstraps a cluster from its state.
-pub struct Founder {
+pub struct SeedNode {
     pub store_id: u128,
     pub run: u128,
     /// A short description of where the state came from.
@@ -76,26 +76,26 @@ pub struct Founder {
 }
 
 /// Waits for the other nodes, and writes the first membership into state and log. Returns the cluster's id.
-pub async fn found<L: LogStore, S: StateStore>(
+pub async fn bootstrap_from_state<L: LogStore, S: StateStore>(
     config: &Config,
-    founder: Founder,
+    founder: SeedNode,
     listener: &mut BoxListener,
     state: &S,
     log: &L,
 ) -> anyhow::Result<String> {
-    found_reporting_to(watch::Sender::default(), config, founder, listener, state, log).await
+    bootstrap_with_progress(watch::Sender::default(), config, founder, listener, state, log).await
 }
 
-/// Like [`found`], but also sends the ids of the missing nodes to `waits_for`.
-pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
+/// Like [`bootstrap_from_state`], but also sends the ids of the missing nodes to `waits_for`.
+pub(crate) async fn bootstrap_with_progress<L: LogStore, S: StateStore>(
     waits_for: watch::Sender<Vec<u64>>,
     config: &Config,
-    founder: Founder,
+    founder: SeedNode,
     listener: &mut BoxListener,
     state: &S,
     log: &L,
 ) -> anyhow::Result<String> {
-    let Founder {
+    let SeedNode {
         store_id,
         run,
         from,
@@ -109,7 +109,7 @@ pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
             config.data_dir.display()
         );
     }
-    let book = Arc::new(PeerBook::new(config.id, store_id, &config.initial_cluster, None));
+    let book = Arc::new(MemberList::new(config.id, store_id, &config.initial_cluster, None));
     let pool = Pool::new(book.clone(), transport, metrics);
     tracing::info!(%from, "this node has the initial state of a new cluster");
     let missing = waits_for.subscribe();
@@ -120,7 +120,7 @@ pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
         }
     };
     let stores = tokio::select! {
-        stores = meet_all(&pool, &config.initial_cluster, &waits_for) => stores,
+        stores = wait_for_empty_peers(&pool, &config.initial_cluster, &waits_for) => stores,
         never = answer_peers(listener, &pool, run) => match never {},
         never = informed => match never {},
     };
@@ -140,13 +140,13 @@ pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
     let voters = members.keys().copied().collect();
     let membership = Membership::new(vec![voters], members).context("the initial cluster is invalid")?;
     let cluster_id = cluster_id_from(&membership);
-    write_first(config.id, membership, state, log).await?;
+    write_first_membership(config.id, membership, state, log).await?;
     tracing::info!(%cluster_id, members = ?stores.keys().collect::<Vec<_>>(), "a new cluster begins with this node's state");
     Ok(cluster_id)
 }
 
 /// Writes state and log as if this node had been elected and had purged the first membership entry.
-async fn write_first<L: LogStore, S: StateStore>(
+async fn write_first_membership<L: LogStore, S: StateStore>(
     id: u64,
     membership: Membership,
     state: &S,
@@ -186,7 +186,7 @@ async fn write_first<L: LogStore, S: StateStore>(
 
 /// Waits until all other nodes are reachable and empty, then returns the store ids of all nodes. Meanwhile it reports
 /// the missing nodes.
-async fn meet_all(
+async fn wait_for_empty_peers(
     pool: &Arc<Pool>,
     initial: &[InitialMember],
     waits_for: &watch::Sender<Vec<u64>>,
@@ -195,16 +195,16 @@ async fn meet_all(
     let mut said = None::<Instant>;
     loop {
         let others: Vec<_> = initial.iter().filter(|member| member.id != own.0).collect();
-        let met = join_all(others.iter().map(|member| meet(pool, member))).await;
+        let met = join_all(others.iter().map(|member| probe_peer(pool, member))).await;
         let mut stores = BTreeMap::from([own]);
         let mut missing = Vec::new();
-        let say = said.is_none_or(|said| said.elapsed() >= SAY_AFTER);
+        let say = said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL);
         for (member, met) in others.iter().zip(met) {
             match met {
-                Met::Empty(store_id) => drop(stores.insert(member.id, store_id)),
-                Met::Nobody => missing.push(member.id),
-                Met::Occupied(why) if say => tracing::error!("{why}"),
-                Met::Occupied(_) => {}
+                PeerStore::Empty(store_id) => drop(stores.insert(member.id, store_id)),
+                PeerStore::Unreachable => missing.push(member.id),
+                PeerStore::Occupied(why) if say => tracing::error!("{why}"),
+                PeerStore::Occupied(_) => {}
             }
         }
         if stores.len() == initial.len() {
@@ -214,43 +214,40 @@ async fn meet_all(
         waits_for.send_replace(ids.filter(|id| !stores.contains_key(id)).collect());
         if say {
             if !missing.is_empty() {
-                tracing::info!(
-                    ?missing,
-                    "waiting for these nodes to start with empty data directories"
-                );
+                tracing::info!(?missing, "waiting for these nodes to start with empty data directories");
             }
             said = Some(Instant::now());
         }
-        tokio::time::sleep(ASK_AGAIN_AFTER).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
-enum Met {
+enum PeerStore {
     /// The peer is empty and has this store id.
     Empty(u128),
-    Nobody,
+    Unreachable,
     /// The peer has data of its own, so the cluster cannot start. Holds the message for the operator.
     Occupied(String),
 }
 
-async fn meet(pool: &Pool, member: &InitialMember) -> Met {
+async fn probe_peer(pool: &Pool, member: &InitialMember) -> PeerStore {
     let id = member.id;
     let old = |detail: String| {
-        Met::Occupied(format!(
+        PeerStore::Occupied(format!(
             "node {id} still has data from before ({detail}). Stop it, move its data directory away, and start it with an \
              empty one: it gets the data from this node"
         ))
     };
     match Connection::dial(member.peer_addr.clone(), pool, id, Purpose::Bootstrap, DIAL_TIMEOUT).await {
         Ok(connection) => match connection.greeted.clone() {
-            Greeted {
+            PeerInfo {
                 cluster_id: Some(cluster),
                 ..
             } => old(format!("of cluster {cluster}")),
-            Greeted {
+            PeerInfo {
                 empty: true, store_id, ..
-            } => Met::Empty(store_id),
-            Greeted { .. } => Met::Occupied(format!(
+            } => PeerStore::Empty(store_id),
+            PeerInfo { .. } => PeerStore::Occupied(format!(
                 "node {id} was given a state too. Restore on one node only: stop node {id}, move its data directory away, \
                  and start it with an empty one"
             )),
@@ -261,7 +258,7 @@ async fn meet(pool: &Pool, member: &InitialMember) -> Met {
         }) => old(format!("it says: {reason}")),
         Err(error) => {
             tracing::debug!(peer = id, %error, "a peer is not reachable yet");
-            Met::Nobody
+            PeerStore::Unreachable
         }
     }
 }
@@ -275,13 +272,13 @@ async fn answer_peers(listener: &mut BoxListener, pool: &Arc<Pool>, run: u128) -
                 // The task ends with the handshake, which has a time-out.
                 tokio::spawn(async move {
                     if let Ok(Ok(opened)) = timeout(HANDSHAKE_TIMEOUT, pool.transport.receive(link)).await {
-                        drop(welcome(opened, &pool.book, false, run).await);
+                        drop(handshake_incoming(opened, &pool.book, false, run).await);
                     }
                 });
             }
             Err(error) => {
                 tracing::warn!(%error, "failed to accept a peer");
-                tokio::time::sleep(ASK_AGAIN_AFTER).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         }
     }
@@ -306,9 +303,15 @@ mod tests {
     #[test]
     fn a_wrong_clock_gives_no_revision_twice() {
         let now = EARLIEST_US + 2000 * DAY_US;
-        assert_eq!((beyond(7, now), beyond(now - 1, now)), (now, now));
+        assert_eq!(
+            (first_revision_of_epoch(7, now), first_revision_of_epoch(now - 1, now)),
+            (now, now)
+        );
         for (revision, now) in [(now + 365 * DAY_US, now), (now, 0), (7, 60_000_000)] {
-            let (first, second) = (beyond(revision, now), beyond(revision, now + 1_000_000));
+            let (first, second) = (
+                first_revision_of_epoch(revision, now),
+                first_revision_of_epoch(revision, now + 1_000_000),
+            );
             assert!(
                 first >= revision + DAY_US && second == first + 1_000_000,
                 "{revision}, {now}"
@@ -336,7 +339,7 @@ mod tests {
                 replaces: None,
             };
             let membership = Membership::new(vec![BTreeSet::from([1])], BTreeMap::from([(1, member)])).unwrap();
-            write_first(1, membership, &state, &log).await.unwrap();
+            write_first_membership(1, membership, &state, &log).await.unwrap();
             if !is_interrupted {
                 dir.leave_seed("c").unwrap();
             }
@@ -346,8 +349,8 @@ mod tests {
         assert_eq!(log.state().last, state.applied().unwrap().last);
     }
 
-    fn book(id: u64, members: &[InitialMember], cluster_id: Option<&str>) -> Arc<PeerBook> {
-        Arc::new(PeerBook::new(id, id.into(), members, cluster_id.map(str::to_owned)))
+    fn book(id: u64, members: &[InitialMember], cluster_id: Option<&str>) -> Arc<MemberList> {
+        Arc::new(MemberList::new(id, id.into(), members, cluster_id.map(str::to_owned)))
     }
 
     /// The message names a node that did not start empty, and says what to do.
@@ -368,12 +371,12 @@ mod tests {
             let other = Pool::new(book(2, &members, cluster_id), Arc::new(Tcp), metrics);
             let mut listener: BoxListener = Box::new(listener);
             let met = tokio::select! {
-                met = meet(&pool, &members[1]) => met,
+                met = probe_peer(&pool, &members[1]) => met,
                 never = answer_peers(&mut listener, &other, 7) => match never {},
             };
-            assert!(matches!(&met, Met::Occupied(why) if why.contains(said)), "{said}");
+            assert!(matches!(&met, PeerStore::Occupied(why) if why.contains(said)), "{said}");
             drop(listener);
-            assert!(matches!(meet(&pool, &members[1]).await, Met::Nobody));
+            assert!(matches!(probe_peer(&pool, &members[1]).await, PeerStore::Unreachable));
         }
     }
 }

@@ -10,12 +10,12 @@ const YIELDS_MAX: u32 = 4;
 /// ready requests, and start a batch with only that one. To avoid this it calls `yield_now`, which lets the other ready
 /// tasks add their work. No timer is involved: on an idle node this takes microseconds.
 #[derive(Debug, Default)]
-pub struct Gathering {
+pub struct Batching {
     yields: u32,
     seen: usize,
 }
 
-impl Gathering {
+impl Batching {
     /// Returns whether to yield again. Call it after each yield, with the number of `waiting` items and the batch's
     /// capacity `enough`.
     pub fn goes_on(&mut self, waiting: usize, enough: usize) -> bool {
@@ -31,13 +31,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_goes_on_while_more_come_and_not_for_ever() {
-        assert!(!Gathering::default().goes_on(0, 10), "no other task has work");
-        let mut gathering = Gathering::default();
+    fn yields_while_the_batch_grows_up_to_a_limit() {
+        assert!(!Batching::default().goes_on(0, 10), "no other task has work");
+        let mut gathering = Batching::default();
         assert!(gathering.goes_on(3, 10));
         assert!(!gathering.goes_on(3, 10), "the batch did not grow");
-        assert!(!Gathering::default().goes_on(10, 10), "the batch is full");
-        let mut gathering = Gathering::default();
+        assert!(!Batching::default().goes_on(10, 10), "the batch is full");
+        let mut gathering = Batching::default();
         let yields = (1..).take_while(|more| gathering.goes_on(*more, usize::MAX)).count();
         assert_eq!(yields, 3, "yields are bounded even if work keeps arriving");
     }

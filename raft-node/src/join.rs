@@ -14,18 +14,18 @@ use quorate_client::{Client, Options};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
-use crate::bootstrap::greet;
+use crate::bootstrap::handshake_with;
 use crate::config::{InitialMember, Tls};
 use crate::following::IdRefused;
 use crate::node::NodeCore;
-use crate::self_replacement::{NoCluster, ask_each, predecessors};
+use crate::self_replacement::{NoCluster, fetch_cluster_views, predecessors};
 use crate::start::OnClusterId;
 use crate::trust::trust;
 
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The request time-out. After it, the node logs why it is waiting and asks again.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-const SAY_AFTER: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Asks the cluster to add this node. Returns when the node is a member or there is nothing to do. An error means that
 /// this node must not run. `token` is the root token, which is needed if the cluster enforces accounts.
@@ -37,12 +37,12 @@ pub async fn join<S: StateStore>(
     tls: &Tls,
     on_cluster_id: OnClusterId,
 ) -> anyhow::Result<()> {
-    join_as(Joining::Added, core, own, endpoints, token, tls, on_cluster_id).await
+    join_as(JoinMode::Added, core, own, endpoints, token, tls, on_cluster_id).await
 }
 
 /// What a node asks the cluster for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Joining {
+pub(crate) enum JoinMode {
     /// Add this node, or let it replace a member if an operator has requested that.
     Added,
     /// Let this node replace the member that has the same address (see [`crate::self_replacement`]).
@@ -50,7 +50,7 @@ pub(crate) enum Joining {
 }
 
 pub(crate) async fn join_as<S: StateStore>(
-    joining: Joining,
+    joining: JoinMode,
     core: Arc<NodeCore<S>>,
     own: InitialMember,
     endpoints: &[String],
@@ -73,13 +73,13 @@ pub(crate) async fn join_as<S: StateStore>(
         if core.stopping.is_cancelled() || core.book.has_members() {
             return Ok(());
         }
-        let detail = match ask(joining, &core, &asked, &own, &on_cluster_id).await? {
-            Asked::Under(detail) => detail,
-            Asked::Later(reason) => reason,
+        let detail = match request_join(joining, &core, &asked, &own, &on_cluster_id).await? {
+            JoinStatus::InProgress(detail) => detail,
+            JoinStatus::Retry(reason) => reason,
             // The node that answered may itself be waiting to join, so try the next endpoint.
-            Asked::NoCluster => {
-                if joining == Joining::AtOwnAddress {
-                    let answers = ask_each(&endpoints, token.clone(), tls).await?;
+            JoinStatus::NoCluster => {
+                if joining == JoinMode::AtOwnAddress {
+                    let answers = fetch_cluster_views(&endpoints, token.clone(), tls).await?;
                     if answers.len() == endpoints.len() && answers.iter().all(|cluster| cluster.nodes.is_empty()) {
                         bail!(NoCluster);
                     }
@@ -89,7 +89,7 @@ pub(crate) async fn join_as<S: StateStore>(
                 "the node that answered belongs to no cluster yet".to_owned()
             }
         };
-        if said.is_none_or(|said| said.elapsed() >= SAY_AFTER) {
+        if said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL) {
             tracing::info!(?endpoints, %detail, "joining the cluster");
             said = Some(Instant::now());
         }
@@ -98,7 +98,7 @@ pub(crate) async fn join_as<S: StateStore>(
         tokio::select! {
             () = core.stopping.cancelled() => return Ok(()),
             _ = metrics.changed() => {}
-            () = tokio::time::sleep(ASK_AGAIN_AFTER) => {}
+            () = tokio::time::sleep(RETRY_DELAY) => {}
         }
     }
 }
@@ -107,7 +107,7 @@ pub(crate) async fn join_as<S: StateStore>(
 pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Client> {
     let options = Options {
         token,
-        deadline: ANSWER_WITHIN,
+        deadline: REQUEST_TIMEOUT,
         ..Options::default()
     };
     Ok(match endpoints.iter().any(|url| is_encrypted(url)) {
@@ -116,27 +116,27 @@ pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> 
     })
 }
 
-enum Asked {
+enum JoinStatus {
     /// The cluster is adding this node. Holds the progress text.
-    Under(String),
-    Later(String),
+    InProgress(String),
+    Retry(String),
     /// The node that answered has an empty directory.
     NoCluster,
 }
 
-async fn ask<S: StateStore>(
-    joining: Joining,
+async fn request_join<S: StateStore>(
+    joining: JoinMode,
     core: &NodeCore<S>,
     client: &Client,
     own: &InitialMember,
     on_cluster_id: &OnClusterId,
-) -> anyhow::Result<Asked> {
+) -> anyhow::Result<JoinStatus> {
     let cluster = match client.cluster().await {
         Ok(cluster) => cluster,
-        Err(error) => return Ok(Asked::Later(error.to_string())),
+        Err(error) => return Ok(JoinStatus::Retry(error.to_string())),
     };
     if cluster.cluster_id.is_empty() || cluster.nodes.is_empty() {
-        return Ok(Asked::NoCluster);
+        return Ok(JoinStatus::NoCluster);
     }
     match core.book.cluster_id() {
         Some(known) if known != cluster.cluster_id => bail!(
@@ -161,10 +161,10 @@ async fn ask<S: StateStore>(
         .collect();
     core.book.set_hints(&members);
     let replaces = match (joining, predecessors(&cluster, own.id, &own.peer_addr)) {
-        (Joining::Added, _) => None,
-        (Joining::AtOwnAddress, (voter, None)) => voter,
-        (Joining::AtOwnAddress, (_, Some(learner))) => {
-            return Ok(Asked::Later(match client.remove_node(learner).await {
+        (JoinMode::Added, _) => None,
+        (JoinMode::AtOwnAddress, (voter, None)) => voter,
+        (JoinMode::AtOwnAddress, (_, Some(learner))) => {
+            return Ok(JoinStatus::Retry(match client.remove_node(learner).await {
                 Ok(()) => format!("node {learner} was removed, because it lost its data before it became a voter"),
                 Err(error) => error.to_string(),
             }));
@@ -177,19 +177,19 @@ async fn ask<S: StateStore>(
         replaces,
     };
     match client.add_node(&node).await {
-        Ok(change) => Ok(Asked::Under(format!("{:?}: {}", change.step, change.detail))),
+        Ok(change) => Ok(JoinStatus::InProgress(format!("{:?}: {}", change.step, change.detail))),
         // Retrying would not help: for example, a removed id stays removed.
         Err(error) if matches!(error.code(), Some("invalid" | "forbidden")) => {
             let reason = format!("the cluster refuses to add this node: {error}");
             // The error code does not say whether the id is the cause, but a handshake does.
-            match try_join_all(members.iter().map(|member| greet(core, member))).await {
+            match try_join_all(members.iter().map(|member| handshake_with(core, member))).await {
                 Err(IdRefused(_)) => Err(IdRefused(reason).into()),
                 Ok(_) => bail!(reason),
             }
         }
-        Err(error) if error.code() == Some("already_exists") => Ok(Asked::Later(format!(
+        Err(error) if error.code() == Some("already_exists") => Ok(JoinStatus::Retry(format!(
             "{error}; to replace that member with this node, run: quorate node replace"
         ))),
-        Err(error) => Ok(Asked::Later(error.to_string())),
+        Err(error) => Ok(JoinStatus::Retry(error.to_string())),
     }
 }

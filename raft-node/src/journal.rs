@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_state_machine::{Command, SpaceId, TrimJournal, journal};
-use quorate_storage::aside_if;
+use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::own_command::{OF_THE_NODE, own_command};
+use crate::own_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// How often the journal's bounds are checked. A check costs about thirty reads.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// A proposal that is not committed within this time is repeated at the next check.
 const TRIM_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -28,10 +28,10 @@ pub struct JournalBounds {
 /// Trims the journal regularly whenever this node leads.
 pub async fn keep_journal_bounded<S: StateStore>(core: Arc<NodeCore<S>>, bounds: JournalBounds) {
     loop {
-        tokio::time::sleep(LOOK_EVERY.min(bounds.age_max / 8)).await;
+        tokio::time::sleep(CHECK_INTERVAL.min(bounds.age_max / 8)).await;
         if core.leads() {
             core.trim_journal(bounds).await;
-            if let Err(error) = core.forget_auditors().await {
+            if let Err(error) = core.delete_stale_audit_cursors().await {
                 (core.on_fatal)(error.to_string());
             }
         }
@@ -41,17 +41,17 @@ pub async fn keep_journal_bounded<S: StateStore>(core: Arc<NodeCore<S>>, bounds:
 impl<S: StateStore> NodeCore<S> {
     async fn trim_journal(&self, bounds: JournalBounds) {
         let age_max_ms = u64::try_from(bounds.age_max.as_millis()).unwrap_or(u64::MAX);
-        let before_ms = self.applied.borrow().reckoned_ms().saturating_sub(age_max_ms);
+        let before_ms = self.applied.borrow().estimated_ms().saturating_sub(age_max_ms);
         let look = || {
             self.state
-                .read(|view| journal::overdue(view, SpaceId::MAIN, before_ms, bounds.changes_max))
+                .read(|view| journal::trim_target(view, SpaceId::MAIN, before_ms, bounds.changes_max))
         };
-        let through = match aside_if(true, look) {
+        let through = match block_in_place_if(true, look) {
             Ok(Some(through)) => through,
             Ok(None) => return,
             Err(error) => return (self.on_fatal)(error.to_string()),
         };
-        let command = own_command(Command::TrimJournal(TrimJournal { through }), OF_THE_NODE).encode();
+        let command = internal_command(Command::TrimJournal(TrimJournal { through }), INTERNAL_REQUEST_ID).encode();
         match self
             .proposer
             .propose(command.into(), Instant::now() + TRIM_TIMEOUT)

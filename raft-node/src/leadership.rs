@@ -15,14 +15,14 @@ use crate::peers::admin::AdminRefusal;
 use crate::types::{Vote, to_stored_vote};
 
 /// The time-out for a hand-over. The new leader needs one round trip to catch up and another for its election.
-const TAKE_OVER_WITHIN: Duration = Duration::from_secs(2);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl<S: StateStore> NodeCore<S> {
     /// Records contact with the leader. Called for each heartbeat from a leader that a majority has recently answered.
     pub fn heard_from_leader(&self, vote: &Vote) {
         // A late message from a deposed leader does not show that the current leader is alive.
         if vote.committed && *vote >= self.server.borrow_watched().vote {
-            self.contact.heard();
+            self.contact.record();
         }
     }
 
@@ -76,7 +76,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Hands leadership over, for example before shutdown. Does nothing if this node does not lead.
     pub async fn hand_over(&self) {
-        match self.transfer_here(None).await {
+        match self.transfer_as_leader(None).await {
             Ok(leader) => tracing::info!(leader, "leadership was handed over"),
             Err(AdminRefusal::NotLeader) => {}
             Err(_) if self.book.members().len() == 1 => {}
@@ -86,7 +86,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Hands leadership to the voter `to`, and waits until that voter leads. With `None`, it picks the responsive voter
     /// with the longest log.
-    pub(crate) async fn transfer_here(&self, to: Option<u64>) -> Result<u64, AdminRefusal> {
+    pub(crate) async fn transfer_as_leader(&self, to: Option<u64>) -> Result<u64, AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
@@ -94,7 +94,7 @@ impl<S: StateStore> NodeCore<S> {
             Some(to) if to == self.book.id => return Ok(to),
             Some(to) => to,
             None => self
-                .furthest_voter()
+                .best_successor()
                 .ok_or_else(|| AdminRefusal::Conflict("there is no other voter".to_owned()))?,
         };
         let is_voter = self.raft.voter_ids().any(|id| id == to);
@@ -120,7 +120,7 @@ impl<S: StateStore> NodeCore<S> {
                 }
             }
         };
-        match tokio::time::timeout(TAKE_OVER_WITHIN, taken_over).await {
+        match tokio::time::timeout(TRANSFER_TIMEOUT, taken_over).await {
             Ok(leader) if leader == to => Ok(leader),
             Ok(leader) => Err(AdminRefusal::Conflict(format!(
                 "node {leader} was elected while leadership was handed to node {to}"
@@ -144,7 +144,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Returns the best next leader. It prefers voters that answered recently, then the longest log.
-    fn furthest_voter(&self) -> Option<u64> {
+    fn best_successor(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();

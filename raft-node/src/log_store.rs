@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn entries_go_only_when_what_became_of_them_is_durable() {
+    async fn entries_are_purged_only_after_the_state_is_durable() {
         for (upto, durable) in [(3, 4), (4, 4), (5, 9), (9, 9)] {
             let (log, state) = half_durable();
             let mut raft_log = RaftLog::new(log.clone(), sync_upto(state.clone()));
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn entries_stay_when_it_cannot_be_made_durable() {
+    async fn entries_stay_if_the_state_cannot_be_synced() {
         let (log, _) = half_durable();
         let mut raft_log = RaftLog::new(log.clone(), Arc::new(|_| Err(io::Error::other("EIO"))));
         raft_log.purge(to_raft_log_id(id(3))).await.unwrap_err();

@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_leaves_is_remembered_and_one_that_joins_is_not_forgotten_by_it() {
+    fn removed_nodes_accumulate_across_changes() {
         let mut record = MembershipRecord::default();
         record.advance(stored(0, vec![[1, 2, 3].into()], 1..=3));
         assert_eq!(record.removed, BTreeMap::new());
@@ -281,7 +281,7 @@ mod tests {
 
     /// Golden bytes of entries, which are sent to nodes that run other builds.
     #[test]
-    fn an_entry_is_of_version_1_until_it_says_who_replaces_whom() {
+    fn an_entry_uses_version_1_unless_it_has_replaces() {
         let entry = |replaces| {
             let newcomer = Member { replaces, ..member(2) };
             let nodes = BTreeMap::from([(1, member(1)), (2, newcomer)]);

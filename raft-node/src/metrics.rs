@@ -35,8 +35,8 @@ pub struct Metrics {
     pub disk_low: IntGauge,
     pub audit_stalled_seconds: IntGauge,
     pub log_retained_bytes: IntGauge,
-    pub snapshot_sent_bytes: Renamed,
-    pub snapshot_received_bytes: Renamed,
+    pub snapshot_sent_bytes: AliasedGauge,
+    pub snapshot_received_bytes: AliasedGauge,
     pub verify: VerifyMetrics,
     pub elections: ElectionMetrics,
 }
@@ -85,12 +85,12 @@ pub struct FsyncMetrics {
 
 /// A gauge that is also exported under its old name. That name ends in `_total`, a suffix meant for counters.
 #[derive(Debug, Clone)]
-pub struct Renamed {
+pub struct AliasedGauge {
     now: IntGauge,
     before: IntGauge,
 }
 
-impl Renamed {
+impl AliasedGauge {
     fn new(name: &str, before: &str, help: &str) -> prometheus::Result<Self> {
         Ok(Self {
             now: IntGauge::new(name, help)?,
@@ -205,10 +205,7 @@ impl Metrics {
                     "Log entries synced to disk. Divide by the number of fsyncs for the mean group commit size.",
                 )?,
             },
-            disk_bytes: IntGaugeVec::new(
-                Opts::new("quorate_disk_bytes", "Bytes on disk, by purpose."),
-                &["of"],
-            )?,
+            disk_bytes: IntGaugeVec::new(Opts::new("quorate_disk_bytes", "Bytes on disk, by purpose."), &["of"])?,
             kept_bytes: IntGaugeVec::new(
                 Opts::new("quorate_kept_bytes", "Bytes in caches and memtables, by kind."),
                 &["of"],
@@ -238,12 +235,12 @@ impl Metrics {
                 "quorate_log_retained_bytes",
                 "Bytes of the entries that the log still has; bounded by --log-bytes-max.",
             )?,
-            snapshot_sent_bytes: Renamed::new(
+            snapshot_sent_bytes: AliasedGauge::new(
                 "quorate_snapshot_sent_bytes",
                 "quorate_snapshot_sent_bytes_total",
                 "Bytes of snapshots sent to other nodes.",
             )?,
-            snapshot_received_bytes: Renamed::new(
+            snapshot_received_bytes: AliasedGauge::new(
                 "quorate_snapshot_received_bytes",
                 "quorate_snapshot_received_bytes_total",
                 "Bytes of snapshots received from other nodes.",

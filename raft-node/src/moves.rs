@@ -10,7 +10,7 @@ use quorate_client::{node_at, node_at_trusting};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
-use crate::changes::busy;
+use crate::changes::change_in_progress;
 use crate::node::NodeCore;
 use crate::peers::Purpose;
 use crate::peers::admin::{AdminRefusal, AdminReply};
@@ -21,22 +21,22 @@ use crate::types::Member;
 
 /// After this long without a leader, the problem is unlikely to resolve itself, so the node logs a warning.
 const LEADERLESS_MAX: Duration = Duration::from_secs(10);
-const SAY_AGAIN_AFTER: Duration = Duration::from_secs(60);
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// While there is no leader, logs which nodes are unreachable and what to do if their addresses have changed.
-pub async fn say_who_is_missing<S: StateStore>(core: Arc<NodeCore<S>>) {
+pub async fn log_unreachable_peers<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut led = Instant::now();
     let mut said = None::<Instant>;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         if core.live_leader().is_some() || !core.book.has_members() {
             led = Instant::now();
             said = None;
             continue;
         }
         let missing = core.pool.unreached();
-        let due = said.is_none_or(|said| said.elapsed() >= SAY_AGAIN_AFTER);
+        let due = said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL);
         if led.elapsed() >= LEADERLESS_MAX && due && !missing.is_empty() {
             said = Some(Instant::now());
             let missing = missing.iter().map(|(id, error)| format!("node {id} ({error})"));
@@ -51,16 +51,16 @@ pub async fn say_who_is_missing<S: StateStore>(core: Arc<NodeCore<S>>) {
 }
 
 impl<S: StateStore> NodeCore<S> {
-    pub(crate) async fn moved_here(
+    pub(crate) async fn change_address_as_leader(
         &self,
         id: u64,
         store_id: u128,
         peer_addr: String,
         client_url: String,
     ) -> Result<AdminReply, AdminRefusal> {
-        self.know_all().await?;
-        let _turn = self.changes.try_turn().ok_or_else(busy)?;
-        let standing = self.settled()?;
+        self.catch_up_as_leader().await?;
+        let _turn = self.changes.try_lock_membership().ok_or_else(change_in_progress)?;
+        let standing = self.stable_membership()?;
         let member = standing.nodes.get(&id).filter(|member| member.store_id == store_id);
         let Some(member) = member else {
             return Err(AdminRefusal::NotFound(format!(
@@ -79,11 +79,11 @@ impl<S: StateStore> NodeCore<S> {
         let at_new_address = async {
             // Check the new address, so that a typo in a flag does not make a healthy node unreachable.
             match id != self.book.id || others().any(|(_, member)| member.peer_addr == moved.peer_addr) {
-                true => self.look_for(id, &moved.peer_addr).await,
+                true => self.run_id_at(id, &moved.peer_addr).await,
                 false => Ok(Some(self.run.0)),
             }
         };
-        let (new_run, old_run) = tokio::join!(at_new_address, self.look_for(id, &member.peer_addr));
+        let (new_run, old_run) = tokio::join!(at_new_address, self.run_id_at(id, &member.peer_addr));
         // Compare the run ids, because one process may answer at both addresses.
         if let (Some(new_run), Ok(Some(old_run))) = (new_run?, old_run)
             && new_run != old_run
@@ -95,7 +95,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         // Two nodes may have swapped URLs. The other node will then report its new URL itself.
         if let Some((other, _)) = others().find(|(_, member)| member.client_url == moved.client_url) {
-            let answers = self.who_is_at(&moved.client_url).await;
+            let answers = self.node_id_at(&moved.client_url).await;
             if answers != Some(id) {
                 return Err(AdminRefusal::AlreadyExists(format!(
                     "node {other} is a member at {}, and node {id} does not answer there",
@@ -109,7 +109,7 @@ impl<S: StateStore> NodeCore<S> {
         Ok(AdminReply::Done)
     }
 
-    async fn who_is_at(&self, client_url: &str) -> Option<u64> {
+    async fn node_id_at(&self, client_url: &str) -> Option<u64> {
         if !is_encrypted(client_url) {
             return node_at(client_url, DIAL_TIMEOUT).await;
         }
@@ -124,7 +124,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Returns the run id of the process that answers as node `id` at this address, or `None` if its build reports
     /// none.
-    async fn look_for(&self, id: u64, peer_addr: &str) -> Result<Option<u128>, AdminRefusal> {
+    async fn run_id_at(&self, id: u64, peer_addr: &str) -> Result<Option<u128>, AdminRefusal> {
         let found = Connection::dial(peer_addr.to_owned(), &self.pool, id, Purpose::Bootstrap, DIAL_TIMEOUT).await;
         found
             .map(|connection| connection.greeted.run)

@@ -7,18 +7,18 @@ use std::time::Instant;
 use anyhow::Context;
 use jiff::Timestamp;
 use prometheus::{IntGaugeVec, Opts, Registry};
-use quorate_state_machine::{Ask, Caller, Fatal, GetData, ListData, Query, SpaceId, View, query};
+use quorate_state_machine::{Caller, Fatal, GetData, ListData, Query, SpaceId, TypedQuery, View, query};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// The prefix of the user-data keys that hold these records.
-const KEYS: &str = "newest-backup-";
+const KEY_PREFIX: &str = "newest-backup-";
 /// If a backup's time is more than this many seconds after the node first saw it, the time came from a wrong clock.
 const AHEAD_S_MAX: i64 = 300;
 
 /// The newest complete backup at a destination, and the interval at which that destination should get backups.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Newest {
+pub struct NewestBackup {
     /// The destination, as it was given to the command.
     pub place: String,
     pub taken_at: String,
@@ -28,16 +28,16 @@ pub struct Newest {
 /// Returns the user-data key for a destination. It is a hash, because a destination may contain characters that keys
 /// may not.
 pub fn key_of(place: &str) -> String {
-    format!("{KEYS}{:032x}", xxh3_128(place.as_bytes()))
+    format!("{KEY_PREFIX}{:032x}", xxh3_128(place.as_bytes()))
 }
 
 /// Returns the newest backup of each destination. Root can write any value under these keys, so values that do not
 /// parse are skipped.
-pub fn newest_backups(view: &dyn View) -> Result<Vec<Newest>, Fatal> {
+pub fn newest_backups(view: &dyn View) -> Result<Vec<NewestBackup>, Fatal> {
     let mut found = Vec::new();
-    for key in ask(view, ListData)?.unwrap_or_default() {
-        if key.key.starts_with(KEYS)
-            && let Some(data) = ask(view, GetData { key: key.key })?
+    for key in query_as_root(view, ListData)?.unwrap_or_default() {
+        if key.key.starts_with(KEY_PREFIX)
+            && let Some(data) = query_as_root(view, GetData { key: key.key })?
             && let Ok(newest) = serde_json::from_str(&data.value)
         {
             found.push(newest);
@@ -47,7 +47,7 @@ pub fn newest_backups(view: &dyn View) -> Result<Vec<Newest>, Fatal> {
 }
 
 /// Runs a query as root. Returns `None` if the query is refused.
-fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal> {
+fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal> {
     let mut asked = Query {
         space: SpaceId::MAIN,
         caller: Caller::Root,
@@ -58,14 +58,14 @@ fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal>
 
 /// The gauges that export the newest backups at `/metrics`.
 #[derive(Debug)]
-pub struct Shown {
+pub struct BackupGauges {
     taken: IntGaugeVec,
     every: IntGaugeVec,
     /// The exported backups, each with the time when this node first saw it.
-    now: Vec<(Newest, Instant)>,
+    now: Vec<(NewestBackup, Instant)>,
 }
 
-impl Shown {
+impl BackupGauges {
     pub fn new(registry: &Registry) -> anyhow::Result<Self> {
         let gauge = |name: &str, help: &str| {
             let gauge = IntGaugeVec::new(Opts::new(name, help), &["place"])?;
@@ -88,15 +88,15 @@ impl Shown {
         gauges().context("failed to set up the backup metrics")
     }
 
-    pub fn set(&mut self, newest: Vec<Newest>) {
+    pub fn set(&mut self, newest: Vec<NewestBackup>) {
         self.set_at(newest, Timestamp::now(), Instant::now());
     }
 
-    fn set_at(&mut self, newest: Vec<Newest>, wall: Timestamp, now: Instant) {
+    fn set_at(&mut self, newest: Vec<NewestBackup>, wall: Timestamp, now: Instant) {
         if !newest.iter().eq(self.now.iter().map(|(known, _)| known)) {
             self.taken.reset();
             self.every.reset();
-            let with_seen = |newest: Newest| {
+            let with_seen = |newest: NewestBackup| {
                 let known = self.now.iter().find(|(known, _)| *known == newest);
                 (newest, known.map_or(now, |(_, seen)| *seen))
             };
@@ -128,11 +128,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_that_is_given_up_is_shown_no_more() {
+    fn a_removed_destination_is_not_exported() {
         let registry = Registry::new();
-        let mut shown = Shown::new(&registry).unwrap();
+        let mut shown = BackupGauges::new(&registry).unwrap();
         let text = || TextEncoder::new().encode_to_string(&registry.gather()).unwrap();
-        let newest = |place: &str| Newest {
+        let newest = |place: &str| NewestBackup {
             place: place.to_owned(),
             taken_at: "2026-01-01T00:00:00.000Z".to_owned(),
             every_s: 3600,
@@ -146,8 +146,8 @@ mod tests {
 
     #[test]
     fn a_backup_from_the_future_ages_from_when_it_was_seen() {
-        let mut shown = Shown::new(&Registry::new()).unwrap();
-        let newest = Newest {
+        let mut shown = BackupGauges::new(&Registry::new()).unwrap();
+        let newest = NewestBackup {
             place: "/backup".to_owned(),
             taken_at: Timestamp::from_second(900_000).unwrap().to_string(),
             every_s: 3600,

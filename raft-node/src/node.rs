@@ -15,15 +15,15 @@ use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
 use quorate_api::file_store::SharedFileStore;
 use quorate_api::replica::{
-    AdminError, Backup, Change, ClusterStatus, Level, NewNode, NodeStatus, ReadOptions, Replica, ReplicaError,
-    Verification, WriteOptions, Written,
+    AdminError, Backup, ClusterStatus, Level, MembershipChange, NewNode, NodeStatus, ReadOptions, Replica,
+    ReplicaError, Verification, WriteOptions, WriteResult,
 };
 use quorate_search::Search;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{
-    Command, Envelope, Home, Outcome, Position, Question, RunId, SpaceId, Topic, audit, hooks, push, version,
+    AnyQuery, Command, Envelope, Outcome, Position, RunId, SpaceId, Topic, WaiterNode, audit, hooks, push, version,
 };
-use quorate_storage::aside_if;
+use quorate_storage::block_in_place_if;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;
 use tokio::sync::{broadcast, watch};
@@ -32,9 +32,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::backups::Backups;
 use crate::changes::shown::Changes;
-use crate::clock::{Clock, Wall};
+use crate::clock::{Clock, WallClock};
 use crate::cluster_time::ClusterTime;
-use crate::compaction::wanted::Compaction;
+use crate::compaction::wanted::CompactionTrigger;
 use crate::config::Tls;
 use crate::disk::guard::DiskGuard;
 use crate::failover::Failover;
@@ -44,18 +44,18 @@ use crate::peers::admin::{AdminReply, AdminRequest};
 use crate::peers::connection::CallError;
 use crate::peers::followed::Sent;
 use crate::peers::frame::{Blob, ForwardError, Reply, Request};
-use crate::peers::{PeerBook, Pool, Purpose};
+use crate::peers::{MemberList, Pool, Purpose};
 use crate::proposer::{ProposeError, Proposer};
 use crate::read_index::{ReadIndex, ReadIndexError};
 use crate::reports::Reports;
 use crate::round_trips::RoundTrips;
 use crate::state_hashes::StateHashes;
-use crate::state_machine::AppliedNow;
+use crate::state_machine::AppliedState;
 pub use crate::state_machine::Raft;
 use crate::types::{DataMetrics, ServerMetrics, to_stored_log_id};
 use crate::versions::Supported;
 use crate::watchers::Watchers;
-use crate::whispers::Whispers;
+use crate::whispers::Gossip;
 
 /// The delay between a request's attempts while there is no leader or the leader is unreachable.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
@@ -63,15 +63,15 @@ const RETRY_AFTER: Duration = Duration::from_millis(10);
 const FORWARD_MARGIN: Duration = Duration::from_millis(20);
 /// How long to wait for the old leader's reply after a leader change. A leader that handed over replies as soon as the
 /// new leader has committed the write. A leader that was replaced because it hangs does not reply.
-const OVERTAKEN_ANSWERS_WITHIN: Duration = Duration::from_millis(200);
+const OLD_LEADER_REPLY_WAIT: Duration = Duration::from_millis(200);
 /// The reason that a node gives for refusing reads just after its start.
 pub(crate) const NOT_RECOVERED: &str =
     "it has just started, and its state may be older than what it served before the restart";
 /// The time-out for one attempt to catch up with the leader.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct NodeCore<S: StateStore> {
-    pub book: Arc<PeerBook>,
+    pub book: Arc<MemberList>,
     pub raft: Raft<S>,
     /// Cached, because each request reads it several times, and each call to openraft would create and drop a receiver.
     pub server: ServerMetrics,
@@ -79,7 +79,7 @@ pub struct NodeCore<S: StateStore> {
     pub data: DataMetrics,
     pub state: S,
     pub pool: Arc<Pool>,
-    pub applied: watch::Receiver<AppliedNow>,
+    pub applied: watch::Receiver<AppliedState>,
     /// The last log id when this process started.
     pub tail: Option<LogId>,
     /// The time of the next expiry. It is separate from `applied` because it changes less often.
@@ -94,17 +94,17 @@ pub struct NodeCore<S: StateStore> {
     pub hashes: StateHashes,
     /// The search index, if this node keeps one. It is set before the node serves clients.
     pub search: OnceLock<Search>,
-    pub whispers: Whispers,
+    pub whispers: Gossip,
     pub backups: Backups,
     pub(crate) files: OnceLock<Weak<Files<S>>>,
     /// The wall-clock time on which most nodes agree. It is used for timestamps, not for expiry.
-    pub wall: Wall,
+    pub wall: WallClock,
     pub(crate) time: Arc<ClusterTime>,
     pub(crate) reports: Reports,
     /// Held by the leader while it compares the states of all nodes.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
-    pub compaction: Compaction,
+    pub compaction: CompactionTrigger,
     /// The cluster versions that this build supports.
     pub versions: Supported,
     pub clock: Clock,
@@ -160,7 +160,7 @@ impl<S: StateStore> NodeCore<S> {
                     self.proposer
                         .propose(command.clone(), deadline)
                         .await
-                        .map_err(|error| self.explain(error))
+                        .map_err(|error| self.classify_error(error))
                 }
                 // Never redirect a client to a leader that has gone silent.
                 Some(leader) if options.redirect => {
@@ -170,16 +170,16 @@ impl<S: StateStore> NodeCore<S> {
                         .filter(|_| self.live_leader() == Some(leader))
                     {
                         Some(client_url) => return Err(ReplicaError::Redirect { client_url }),
-                        None => Err(Attempt::Again),
+                        None => Err(Attempt::Retry),
                     }
                 }
                 Some(leader) => self.forward(leader, command.clone(), deadline).await,
-                None => Err(Attempt::Again),
+                None => Err(Attempt::Retry),
             };
             match attempt {
                 Ok(outcome) => return Ok(outcome),
                 Err(Attempt::Final(error)) => return Err(error),
-                Err(Attempt::Again) => {}
+                Err(Attempt::Retry) => {}
             }
             let pause = async {
                 tokio::select! {
@@ -196,9 +196,9 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    fn explain(&self, error: ProposeError) -> Attempt {
+    fn classify_error(&self, error: ProposeError) -> Attempt {
         Attempt::Final(match error {
-            ProposeError::NotLeader => return Attempt::Again,
+            ProposeError::NotLeader => return Attempt::Retry,
             ProposeError::Overloaded => ReplicaError::Overloaded("too many writes are queued at the leader".to_owned()),
             ProposeError::Expired => ReplicaError::NoLeader,
             ProposeError::Stopped => ReplicaError::ShuttingDown,
@@ -210,7 +210,7 @@ impl<S: StateStore> NodeCore<S> {
         let within = deadline.saturating_duration_since(Instant::now());
         if within <= FORWARD_MARGIN {
             // There is no time left for a reply. Do not send the write, so that its outcome stays known.
-            return Err(Attempt::Again);
+            return Err(Attempt::Retry);
         }
         let timeout_ms = u64::try_from(within.saturating_sub(FORWARD_MARGIN).as_millis()).unwrap_or(u64::MAX);
         let request = Request::Forward {
@@ -222,7 +222,7 @@ impl<S: StateStore> NodeCore<S> {
         let reply = tokio::select! {
             biased;
             reply = asked => reply,
-            () = self.overtaken(leader) => return unknown(format!("leader {leader} was replaced before it replied")),
+            () = self.leader_replaced(leader) => return unknown(format!("leader {leader} was replaced before it replied")),
         };
         match reply {
             Ok(Reply::Forward(Ok(outcome))) => match Outcome::decode(&outcome.0) {
@@ -231,26 +231,26 @@ impl<S: StateStore> NodeCore<S> {
             },
             Ok(Reply::Forward(Err(error))) => Err(match error {
                 // A node that does not lead refuses the write instead of forwarding it again, so retrying is safe.
-                ForwardError::NotLeader | ForwardError::ShuttingDown => Attempt::Again,
+                ForwardError::NotLeader | ForwardError::ShuttingDown => Attempt::Retry,
                 ForwardError::Expired => Attempt::Final(ReplicaError::NoLeader),
                 ForwardError::Overloaded(reason) => Attempt::Final(ReplicaError::Overloaded(reason)),
                 ForwardError::DiskFull => Attempt::Final(ReplicaError::DiskFull),
                 ForwardError::Unknown(reason) => Attempt::Final(ReplicaError::CommitUnknown(reason)),
             }),
             Ok(other) => unknown(format!("unexpected reply {other:?}")),
-            Err(CallError::NotSent(_) | CallError::Closed) => Err(Attempt::Again),
+            Err(CallError::NotSent(_) | CallError::Closed) => Err(Attempt::Retry),
             Err(error) => unknown(format!("forwarded to node {leader}: {error}")),
         }
     }
 
     /// Waits until a node other than `leader` has led for a short while. The caller should then stop waiting for
     /// `leader`.
-    async fn overtaken(&self, leader: u64) {
+    async fn leader_replaced(&self, leader: u64) {
         let mut leadership = self.raft.server_metrics();
         loop {
             let now = leadership.borrow_and_update().current_leader;
             if now.is_some_and(|now| now != leader) {
-                return tokio::time::sleep(OVERTAKEN_ANSWERS_WITHIN).await;
+                return tokio::time::sleep(OLD_LEADER_REPLY_WAIT).await;
             }
             if leadership.changed().await.is_err() {
                 // The Raft core has stopped, so the process is about to exit.
@@ -275,8 +275,8 @@ impl<S: StateStore> NodeCore<S> {
         self.proposer
             .propose(command, deadline)
             .await
-            .map_err(|error| match self.explain(error) {
-                Attempt::Again => ForwardError::NotLeader,
+            .map_err(|error| match self.classify_error(error) {
+                Attempt::Retry => ForwardError::NotLeader,
                 Attempt::Final(ReplicaError::NoLeader) => ForwardError::Expired,
                 Attempt::Final(ReplicaError::Overloaded(reason)) => ForwardError::Overloaded(reason),
                 Attempt::Final(ReplicaError::ShuttingDown) => ForwardError::ShuttingDown,
@@ -341,7 +341,9 @@ impl<S: StateStore> NodeCore<S> {
             match tokio::time::timeout_at(deadline, self.reads.get()).await {
                 Ok(Ok(log_id)) => return Ok(log_id),
                 Ok(Err(ReadIndexError::Overloaded)) => {
-                    return Err(ReplicaError::Overloaded("too many reads are queued on this node".to_owned()));
+                    return Err(ReplicaError::Overloaded(
+                        "too many reads are queued on this node".to_owned(),
+                    ));
                 }
                 Ok(Err(ReadIndexError::NotConfirmed(reason))) => tracing::debug!(%reason, "a read index round failed"),
                 Err(_) => return Err(ReplicaError::NoLeader),
@@ -357,7 +359,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Waits until this node has applied everything that was committed before the call.
     pub(crate) async fn catch_up(&self) -> Result<(), ReplicaError> {
-        self.catch_up_by(Instant::now() + CATCH_UP_WITHIN).await
+        self.catch_up_by(Instant::now() + CATCH_UP_TIMEOUT).await
     }
 
     pub(crate) async fn catch_up_by(&self, deadline: Instant) -> Result<(), ReplicaError> {
@@ -370,7 +372,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Every entry that it had applied was in its log and committed, so every later leader has that entry too. The
     /// state therefore includes all those entries once it has applied the old end of the log, or an entry of a newer
     /// term.
-    pub(crate) fn has_recovered(&self, now: &AppliedNow) -> bool {
+    pub(crate) fn has_recovered(&self, now: &AppliedState) -> bool {
         now.log_id >= self.tail
     }
 
@@ -397,7 +399,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Waits until the state is as new as `options` requires, then answers the query from it.
-    async fn read_state(&self, question: &mut dyn Question, options: ReadOptions) -> Result<(), ReplicaError> {
+    async fn read_state(&self, question: &mut dyn AnyQuery, options: ReadOptions) -> Result<(), ReplicaError> {
         let deadline = Instant::from_std(options.deadline);
         if let Some(min) = options.min_position
             && min.epoch != self.applied.borrow().epoch
@@ -417,7 +419,7 @@ impl<S: StateStore> NodeCore<S> {
         refused.map_err(|refusal| ReplicaError::NotReady(refusal.to_string()))?;
         let may_take_long = question.may_take_long();
         let read = || self.state.read(|view| question.put_to(view));
-        aside_if(may_take_long, read).map_err(|error| {
+        block_in_place_if(may_take_long, read).map_err(|error| {
             (self.on_fatal)(error.to_string());
             ReplicaError::ShuttingDown
         })
@@ -427,12 +429,12 @@ impl<S: StateStore> NodeCore<S> {
 /// The ways in which one attempt to write can fail.
 enum Attempt {
     /// The write was certainly not proposed. Find the leader and try again.
-    Again,
+    Retry,
     Final(ReplicaError),
 }
 
 impl<S: StateStore> Replica for NodeCore<S> {
-    fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<Written, ReplicaError>> {
+    fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>> {
         Box::pin(async move {
             let encoded = envelope.encode();
             let needed = version::needed_by(&envelope, &encoded);
@@ -442,13 +444,13 @@ impl<S: StateStore> Replica for NodeCore<S> {
             let is_over = || self.stopping.is_cancelled() && !is_note;
             let outcome = self.write_until(encoded.into(), options, is_over).await?;
             let position = Position::after(outcome.epoch, SpaceId::MAIN, outcome.revision);
-            Ok(Written { outcome, position })
+            Ok(WriteResult { outcome, position })
         })
     }
 
     fn read<'a>(
         &'a self,
-        question: &'a mut dyn Question,
+        question: &'a mut dyn AnyQuery,
         options: ReadOptions,
     ) -> BoxFuture<'a, Result<(), ReplicaError>> {
         Box::pin(self.read_state(question, options))
@@ -467,8 +469,8 @@ impl<S: StateStore> Replica for NodeCore<S> {
             leader: self.live_leader(),
             term,
             state: self.raft_state().into_api(),
-            elapsed_ms: applied.reckoned_ms(),
-            home: Home {
+            elapsed_ms: applied.estimated_ms(),
+            home: WaiterNode {
                 node: self.book.id,
                 run: self.run,
             },
@@ -477,7 +479,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn is_audited(&self) -> bool {
         // Ignore errors here: an unreadable state stops the node at its next request.
-        let is_kept = self.state.read(|view| audit::is_kept(view, SpaceId::MAIN));
+        let is_kept = self.state.read(|view| audit::is_enabled(view, SpaceId::MAIN));
         is_kept.unwrap_or_default()
     }
 
@@ -515,7 +517,11 @@ impl<S: StateStore> Replica for NodeCore<S> {
         NodeCore::node_problem(self, id)
     }
 
-    fn add_node(&self, node: NewNode, deadline: std::time::Instant) -> BoxFuture<'_, Result<Change, AdminError>> {
+    fn add_node(
+        &self,
+        node: NewNode,
+        deadline: std::time::Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
         let request = AdminRequest::AddNode {
             id: node.id,
             client_url: node.client_url,
@@ -571,7 +577,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
     }
 
     fn files(&self) -> Option<SharedFileStore> {
-        Some(Arc::new(files::Store(self.own_files()?)))
+        Some(Arc::new(files::Store(self.file_storage()?)))
     }
 
     fn begin_backup(&self, level: Level, deadline: std::time::Instant) -> BoxFuture<'_, Result<Backup, AdminError>> {

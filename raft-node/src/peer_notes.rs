@@ -86,7 +86,7 @@ fn notes<S: StateStore>(core: &NodeCore<S>) -> Notes {
     for (id, reason) in core.reports.refused() {
         notes.insert(format!("refused={id}"), reason);
     }
-    for (name, addresses) in resolver::SYSTEM.known() {
+    for (name, addresses) in resolver::SYSTEM.cached_addresses() {
         let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
         notes.insert(format!("address={name}"), addresses.join(" "));
     }

@@ -12,8 +12,8 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::own_command::{CLUSTER_VERSION, own_command};
-use crate::peers::frame::Survey;
+use crate::own_command::{CLUSTER_VERSION, internal_command};
+use crate::peers::frame::MemberPoll;
 use crate::versions::Supported;
 
 /// The time-out for proposing a version upgrade. After it, the leader decides again; the earlier proposal may still
@@ -22,18 +22,18 @@ const RAISE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a command waits for the cluster version that it needs. A newly elected leader must poll all members before
 /// it can raise the version.
-const RAISED_WITHIN: Duration = Duration::from_secs(2);
+const VERSION_UPGRADE_WAIT: Duration = Duration::from_secs(2);
 
 /// The versions that each member's build supports, by node id. `None` if the member did not reply.
 type Builds = BTreeMap<u64, Option<Supported>>;
 
-fn builds(survey: &Survey) -> Builds {
+fn builds(survey: &MemberPoll) -> Builds {
     let of = |(id, answer): (&u64, &Option<_>)| {
         (
             *id,
             answer
                 .as_ref()
-                .map(|answer: &crate::peers::frame::StatusAnswer| answer.versions),
+                .map(|answer: &crate::peers::frame::StatusReply| answer.versions),
         )
     };
     survey.iter().map(of).collect()
@@ -41,13 +41,13 @@ fn builds(survey: &Survey) -> Builds {
 
 /// Returns the highest version that all members support, if it is above `version`. Returns `None` unless all members
 /// have replied, because a silent member may run any build.
-fn higher(version: u32, builds: &Builds) -> Option<u32> {
+fn upgrade_target(version: u32, builds: &Builds) -> Option<u32> {
     let all: Option<Vec<u32>> = builds.values().map(|build| build.map(|build| build.max)).collect();
     all?.into_iter().min().filter(|common| *common > version)
 }
 
 /// Describes the members that keep the cluster below version `wanted`. Returns an empty string if there are none.
-fn held_back(wanted: u32, builds: &Builds) -> String {
+fn describe_blockers(wanted: u32, builds: &Builds) -> String {
     let words: Vec<String> = builds
         .iter()
         .filter_map(|(id, build)| match build {
@@ -61,18 +61,18 @@ fn held_back(wanted: u32, builds: &Builds) -> String {
 
 /// The leader's state for raising the version once all members support it.
 #[derive(Default)]
-pub(crate) struct Raising {
+pub(crate) struct VersionUpgrade {
     under_way: Option<JoinHandle<()>>,
     /// The members that hold the version back, as last logged.
-    told: String,
+    last_logged: String,
 }
 
-impl Raising {
+impl VersionUpgrade {
     /// Processes a member poll: starts an upgrade if one is possible, or else logs which members hold it back.
-    pub(crate) fn look<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &Survey) {
+    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
         let version = core.applied.borrow().version;
         let builds = builds(survey);
-        if let Some(to) = higher(version, &builds) {
+        if let Some(to) = upgrade_target(version, &builds) {
             // Run one upgrade at a time. Its task ends when the outcome is known or the proposal has timed out.
             if self.under_way.as_ref().is_none_or(JoinHandle::is_finished) {
                 self.under_way = Some(tokio::spawn(raise(core.clone(), builds, to)));
@@ -80,14 +80,14 @@ impl Raising {
             return;
         }
         let holding = match core.versions.max > version {
-            true => held_back(core.versions.max, &builds),
+            true => describe_blockers(core.versions.max, &builds),
             false => String::new(),
         };
-        if self.told != holding {
+        if self.last_logged != holding {
             if !holding.is_empty() {
                 tracing::info!(version, by = %holding, "the cluster version is held back");
             }
-            self.told = holding;
+            self.last_logged = holding;
         }
     }
 }
@@ -95,7 +95,9 @@ impl Raising {
 async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
     // Hold the membership lock, so that no node that might lack the new version is added meanwhile. If the lock is
     // taken, the next member poll tries again soon.
-    let Some(_turn) = core.changes.try_turn() else { return };
+    let Some(_turn) = core.changes.try_lock_membership() else {
+        return;
+    };
     let effective = core
         .raft
         .with_raft_state(|state| state.membership_state.effective().clone())
@@ -104,7 +106,7 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
     if !effective.nodes().map(|(id, _)| id).eq(builds.keys()) {
         return;
     }
-    let command = own_command(Command::RaiseVersion(RaiseVersion { to }), CLUSTER_VERSION).encode();
+    let command = internal_command(Command::RaiseVersion(RaiseVersion { to }), CLUSTER_VERSION).encode();
     if core.disk.refuses(&command) {
         return;
     }
@@ -131,22 +133,22 @@ impl<S: StateStore> NodeCore<S> {
         }
         let mut applied = self.applied.clone();
         let raised = applied.wait_for(|now| now.version >= needed);
-        let until = deadline.min(Instant::now() + RAISED_WITHIN);
+        let until = deadline.min(Instant::now() + VERSION_UPGRADE_WAIT);
         let in_time = tokio::time::timeout_at(until, raised).await.is_ok();
         if in_time {
             return Ok(());
         }
-        let refused = self.need_version(needed, "this request").await;
+        let refused = self.require_version(needed, "this request").await;
         refused.map_err(ReplicaError::NotReady)
     }
 
     /// Returns an error if the cluster version is below `needed`. The error names the members that hold it back.
-    pub(crate) async fn need_version(&self, needed: u32, what: &str) -> Result<(), String> {
+    pub(crate) async fn require_version(&self, needed: u32, what: &str) -> Result<(), String> {
         let version = self.applied.borrow().version;
         if version >= needed {
             return Ok(());
         }
-        let holding = held_back(needed, &builds(&self.ask_members().await));
+        let holding = describe_blockers(needed, &builds(&self.poll_members().await));
         let why = match holding.is_empty() {
             true => "the version is being raised, so try again".to_owned(),
             false => format!("held back by {holding}"),
@@ -167,26 +169,30 @@ mod tests {
     }
 
     #[test]
-    fn the_version_goes_where_all_members_can_follow() {
-        assert_eq!(higher(1, &builds_of(&[Some(2), Some(2), Some(2)])), Some(2));
-        assert_eq!(higher(1, &builds_of(&[Some(3), Some(2), Some(4)])), Some(2));
-        assert_eq!(higher(1, &builds_of(&[Some(2), Some(1), Some(2)])), None);
+    fn the_target_is_the_highest_common_version() {
+        assert_eq!(upgrade_target(1, &builds_of(&[Some(2), Some(2), Some(2)])), Some(2));
+        assert_eq!(upgrade_target(1, &builds_of(&[Some(3), Some(2), Some(4)])), Some(2));
+        assert_eq!(upgrade_target(1, &builds_of(&[Some(2), Some(1), Some(2)])), None);
         assert_eq!(
-            higher(1, &builds_of(&[Some(2), None, Some(2)])),
+            upgrade_target(1, &builds_of(&[Some(2), None, Some(2)])),
             None,
             "a silent member may run an old build"
         );
-        assert_eq!(higher(2, &builds_of(&[Some(2), Some(2)])), None);
-        assert_eq!(higher(2, &builds_of(&[Some(1), Some(2)])), None, "it is never lowered");
-        assert_eq!(higher(1, &builds_of(&[])), None);
+        assert_eq!(upgrade_target(2, &builds_of(&[Some(2), Some(2)])), None);
+        assert_eq!(
+            upgrade_target(2, &builds_of(&[Some(1), Some(2)])),
+            None,
+            "it is never lowered"
+        );
+        assert_eq!(upgrade_target(1, &builds_of(&[])), None);
     }
 
     #[test]
-    fn who_holds_the_version_back_is_named() {
+    fn members_that_hold_the_version_back_are_named() {
         assert_eq!(
-            held_back(2, &builds_of(&[Some(2), Some(1), None])),
+            describe_blockers(2, &builds_of(&[Some(2), Some(1), None])),
             "node 2 (its build supports 1 to 1), node 3 (it does not answer)"
         );
-        assert_eq!(held_back(2, &builds_of(&[Some(2), Some(3)])), "");
+        assert_eq!(describe_blockers(2, &builds_of(&[Some(2), Some(3)])), "");
     }
 }

@@ -12,8 +12,8 @@ use quorate_storage::FatalHook;
 use quorate_storage::log::LogId;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::gathering::Gathering;
-use crate::tasks::spawn_vital;
+use crate::gathering::Batching;
+use crate::tasks::spawn_critical;
 
 /// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429.
 const QUEUE_READS_MAX: usize = 8192;
@@ -45,7 +45,7 @@ pub struct ReadIndex {
 impl ReadIndex {
     pub fn start(round: Round, on_fatal: FatalHook) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_READS_MAX);
-        spawn_vital("the read index task", on_fatal, run_rounds(waiting, round));
+        spawn_critical("the read index task", on_fatal, run_rounds(waiting, round));
         Self { queue }
     }
 
@@ -65,7 +65,7 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
     let mut readers = Vec::new();
     while let Some(first) = waiting.recv().await {
         readers.push(first);
-        let mut gathering = Gathering::default();
+        let mut gathering = Batching::default();
         loop {
             tokio::task::yield_now().await;
             if !gathering.goes_on(waiting.len(), QUEUE_READS_MAX) {

@@ -15,13 +15,15 @@ use prometheus::Registry;
 use quorate_state_machine::{PackedEntry, Revision, SpaceId, VERSION_MAX, query};
 use quorate_storage::FatalHook;
 use quorate_storage::files::FileDir;
-use quorate_storage::log::{LogAtRest, LogId, Record, Vote, look_at_log};
-use quorate_storage::node_dir::{DirAtRest, SeedDir};
-use quorate_storage::state::{Applied, RocksState, StateOptions, StateStore, begin_state, copy_state, look_at_state};
+use quorate_storage::log::{LogId, OfflineLog, Record, Vote, inspect_log};
+use quorate_storage::node_dir::{OfflineDir, SeedDir};
+use quorate_storage::state::{
+    Applied, RocksState, StateOptions, StateStore, copy_state, create_from_checkpoint, inspect_state,
+};
 use tokio::sync::watch;
 
-use crate::files::each_named;
-use crate::founding::begin_new_life;
+use crate::files::for_each_referenced;
+use crate::founding::begin_new_epoch;
 use crate::membership::{MembershipRecord, to_entry};
 use crate::metrics::Metrics;
 use crate::snapshots::Snapshots;
@@ -54,20 +56,20 @@ pub struct Survivor {
     /// A description of any loss or damage in the log.
     pub log_lost: Option<String>,
     /// `None` if the log cannot be read at all.
-    log: Option<LogAtRest>,
-    held: DirAtRest,
+    log: Option<OfflineLog>,
+    locked_dir: OfflineDir,
 }
 
 impl Survivor {
     /// Locks the directory and reads its identity, state and log, without changing anything.
     pub fn hold(dir: &Path) -> anyhow::Result<Survivor> {
-        let held = DirAtRest::hold(dir)?;
+        let held = OfflineDir::hold(dir)?;
         let held = held.with_context(|| format!("{} is not the data directory of a node", dir.display()))?;
         let look = |view: &dyn quorate_state_machine::View, applied: &Applied| {
-            let standing = query::standing(view, SpaceId::MAIN)?;
+            let standing = query::progress(view, SpaceId::MAIN)?;
             anyhow::Ok((standing.revision, applied.clone()))
         };
-        let (revision, applied) = look_at_state(&held.state_dir(), look)?.transpose()?.unwrap_or_default();
+        let (revision, applied) = inspect_state(&held.state_dir(), look)?.transpose()?.unwrap_or_default();
         let record = match applied.membership.is_empty() {
             true => MembershipRecord::default(),
             false => MembershipRecord::decode(&applied.membership)?,
@@ -88,7 +90,7 @@ impl Survivor {
                 memberships.push(StoredMembership::new(Some(log_id), membership));
             }
         };
-        let (log, damage) = match look_at_log(&held.log_dir(), needed, &mut show) {
+        let (log, damage) = match inspect_log(&held.log_dir(), needed, &mut show) {
             Ok(log) => (Some(log), None),
             Err(error) => (None, Some(error.to_string())),
         };
@@ -115,7 +117,7 @@ impl Survivor {
             revision,
             log_lost: log.as_ref().and_then(|log| log.lost.clone()).or(damage),
             log,
-            held,
+            locked_dir: held,
         })
     }
 
@@ -163,8 +165,8 @@ pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_
     }
     std::fs::create_dir(&incoming)?;
     let checkpoint = incoming.join("state");
-    if copy_state(&survivor.held.state_dir(), &checkpoint)? {
-        begin_state(&seed.state_dir(), &checkpoint)?;
+    if copy_state(&survivor.locked_dir.state_dir(), &checkpoint)? {
+        create_from_checkpoint(&seed.state_dir(), &checkpoint)?;
     }
     let on_fatal: FatalHook = Arc::new(|reason| tracing::error!(%reason, "the recovery has failed"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal.clone())?;
@@ -173,7 +175,7 @@ pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_
     let last = state.applied()?.last;
     let index = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
     let files_lost = adopt_files(all, &state, &seed.files_dir()).context("failed to copy the files")?;
-    begin_new_life(&state, begins_us)?;
+    begin_new_epoch(&state, begins_us)?;
     drop(state);
     seed.finish()?;
     Ok(Recovered {
@@ -192,7 +194,7 @@ fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Re
     let mut lost = 0;
     let adopt = |content| {
         for survivor in all {
-            match into.adopt(&FileDir::at_rest(&survivor.held.files_dir()), content) {
+            match into.adopt(&FileDir::at_rest(&survivor.locked_dir.files_dir()), content) {
                 Ok(true) => return Ok(()),
                 Err(error) if error.kind() == std::io::ErrorKind::StorageFull => return Err(error),
                 // One unreadable file on a failing disk must not stop the recovery.
@@ -202,7 +204,7 @@ fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Re
         lost += 1;
         Ok(())
     };
-    state.read_once(|view| each_named(view, adopt))?;
+    state.read_once(|view| for_each_referenced(view, adopt))?;
     Ok(lost)
 }
 
@@ -310,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_nodes_directory_is_named() {
+    fn a_directory_without_a_node_is_an_error() {
         let tmp = tempfile::tempdir().unwrap();
         let error = Survivor::hold(tmp.path()).unwrap_err().to_string();
         assert!(error.contains("is not the data directory of a node"), "{error}");

@@ -15,10 +15,10 @@ use crate::peers::frame::{PROTOCOL_REPORTS, Request};
 use crate::tasks::run_blocking;
 
 /// The node exits after this time, even if its disk or its peers have not responded.
-const END_WITHIN: Duration = Duration::from_secs(3);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Waits until this node is refused, then shuts it down. `dir` is `None` if the node's stores are in memory.
-pub(crate) async fn end_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir: Option<Arc<NodeDir>>) {
+pub(crate) async fn exit_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir: Option<Arc<NodeDir>>) {
     let refusal = core.book.confirmations.refused().await;
     core.stopping.cancel();
     let message = message(core.book.id, refusal);
@@ -32,17 +32,17 @@ pub(crate) async fn end_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir:
         }
     };
     let peers = core.book.members().into_keys().filter(|id| *id != core.book.id);
-    let tell = join_all(peers.map(|peer| tell(&core, peer, refusal)));
+    let tell = join_all(peers.map(|peer| notify_peer(&core, peer, refusal)));
     let ended = async { tokio::join!(core.raft.shutdown(), store, tell) };
     // Nothing more can be done about a step that fails.
-    let _ = tokio::time::timeout(END_WITHIN, ended).await;
+    let _ = tokio::time::timeout(EXIT_TIMEOUT, ended).await;
     (core.on_fatal)(message);
 }
 
 /// Notifies a peer, which then shows the refusal in its status and metrics. A peer that misses the notice only sees
 /// that this node is down.
-async fn tell<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refusal) {
-    let Ok(connection) = core.pool.connection(peer, Purpose::Bootstrap, END_WITHIN).await else {
+async fn notify_peer<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refusal) {
+    let Ok(connection) = core.pool.connection(peer, Purpose::Bootstrap, EXIT_TIMEOUT).await else {
         return;
     };
     if connection.greeted.protocol < PROTOCOL_REPORTS {
@@ -52,7 +52,7 @@ async fn tell<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refusal) {
         node: core.book.id,
         reason: refusal.to_string(),
     };
-    if let Err(error) = connection.call(notice, END_WITHIN).await {
+    if let Err(error) = connection.call(notice, EXIT_TIMEOUT).await {
         tracing::debug!(peer, %error, "failed to tell a peer of the refusal");
     }
 }

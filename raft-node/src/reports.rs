@@ -20,7 +20,7 @@ use crate::peers::frame::{PROTOCOL_REPORTS, Reply, Request};
 use crate::peers::pool::SILENCE_MAX;
 use crate::peers::resolver;
 
-const ASK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A node is behind if it lacks more committed entries than this.
 pub(crate) const LAG_ENTRIES_MAX: u64 = 1024;
 /// A node is also behind if it has lacked a committed entry for longer than this.
@@ -42,11 +42,11 @@ pub struct Report {
 #[derive(Debug, Default)]
 pub(crate) struct Reports {
     /// The lock is held only for a look-up, never across an await.
-    known: Mutex<Known>,
+    known: Mutex<PeerReports>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct PeerReports {
     /// The peers whose reply to the last request said that they are behind, with the reason.
     behind: BTreeMap<u64, String>,
     /// The peers that announced that they are refused, with the reason and the time.
@@ -111,7 +111,7 @@ impl Reports {
         known.refused.retain(|id, _| is_member(*id));
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn known(&self) -> MutexGuard<'_, PeerReports> {
         self.known.lock().expect("nothing panics while it holds the lock")
     }
 }
@@ -169,7 +169,7 @@ impl<S: StateStore> NodeCore<S> {
             .await
         {
             Ok(Reply::Report(report)) => {
-                self.time.measured(peer, report.wall_ms, sent);
+                self.time.record_reading(peer, report.wall_ms, sent);
                 Some(report)
             }
             // Close a silent connection between followers, so that the next election does not use a dead one.
@@ -193,14 +193,14 @@ pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<
         news.borrow_and_update();
         let members = core.book.members();
         if !members.is_empty() {
-            core.collect_reports(core.ask_timeout()).await;
+            core.collect_reports(core.poll_timeout()).await;
             core.pool.first_reports.cancel();
             let is_member = |id| members.contains_key(&id);
             core.reports.retain(is_member);
             core.time.retain(is_member);
             core.time.warn_of_wrong_clocks();
             for member in members.values() {
-                resolver::SYSTEM.keep_fresh(&member.peer_addr);
+                resolver::SYSTEM.refresh_if_due(&member.peer_addr);
             }
             let stores = core.book.members().into_values().map(|member| member.store_id);
             let stores: Vec<u128> = stores.collect();
@@ -210,7 +210,7 @@ pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<
             biased;
             () = core.stopping.cancelled() => return,
             _ = news.changed() => {}
-            () = tokio::time::sleep(ASK_EVERY) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
     }
 }
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_is_behind_by_many_entries_or_by_one_that_stays_away() {
+    async fn a_node_is_behind_by_many_entries_or_by_one_old_entry() {
         let reports = Reports::default();
         reports.update(2, Some(&report(id(1, 2000))), Instant::now(), id(1, 10));
         assert!(reports.behind(id(1, 10)).is_some());
@@ -251,7 +251,7 @@ mod tests {
         let reports = Reports::default();
         for index in 1..100 {
             reports.update(2, Some(&report(id(1, index + 1))), Instant::now(), id(1, index));
-            advance(ASK_EVERY).await;
+            advance(POLL_INTERVAL).await;
             assert_eq!(reports.behind(id(1, index)), None);
         }
     }
@@ -261,7 +261,7 @@ mod tests {
         let reports = Reports::default();
         let before = Instant::now();
         reports.set_refused(2, "why".to_owned());
-        advance(ASK_EVERY).await;
+        advance(POLL_INTERVAL).await;
         reports.update(2, Some(&report(None)), before, None);
         reports.update(2, None, Instant::now(), None);
         reports.update(3, Some(&report(None)), Instant::now(), None);

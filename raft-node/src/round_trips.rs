@@ -10,9 +10,9 @@ use crate::config::{Config, ROUND_TRIP_MS_MAX, Timers};
 
 /// The number of measurements kept per peer. Only the shortest counts, because a busy machine may have delayed the
 /// others.
-const RECENT: usize = 5;
+const SAMPLES_MAX: usize = 5;
 /// The minimum number of measurements for giving advice.
-const ENOUGH: usize = 3;
+const SAMPLES_MIN: usize = 3;
 /// The advised round trip is the next multiple of this above the measured one.
 const STEP_MS: u64 = 10;
 
@@ -27,7 +27,7 @@ pub struct RoundTrips {
 struct Recent {
     by_peer: BTreeMap<u64, VecDeque<Duration>>,
     /// The longest round trip that has been advised so far.
-    told_ms: u64,
+    advised_ms: u64,
 }
 
 impl RoundTrips {
@@ -47,7 +47,7 @@ impl RoundTrips {
     pub fn measured(&self, peer: u64, took: Duration) {
         let mut recent = self.recent();
         let of_peer = recent.by_peer.entry(peer).or_default();
-        if of_peer.len() == RECENT {
+        if of_peer.len() == SAMPLES_MAX {
             of_peer.pop_front();
         }
         of_peer.push_back(took);
@@ -57,7 +57,8 @@ impl RoundTrips {
     /// grows.
     pub fn advice(&self) -> Option<String> {
         let mut recent = self.recent();
-        let shortest = |of_peer: &VecDeque<Duration>| of_peer.iter().min().copied().filter(|_| of_peer.len() >= ENOUGH);
+        let shortest =
+            |of_peer: &VecDeque<Duration>| of_peer.iter().min().copied().filter(|_| of_peer.len() >= SAMPLES_MIN);
         let far = recent
             .by_peer
             .iter()
@@ -69,10 +70,10 @@ impl RoundTrips {
         }
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         let advised = (ms / STEP_MS + 1) * STEP_MS;
-        if advised <= recent.told_ms {
+        if advised <= recent.advised_ms {
             return None;
         }
-        recent.told_ms = advised;
+        recent.advised_ms = advised;
         if advised > ROUND_TRIP_MS_MAX {
             return Some(format!(
                 "node {peer} is {ms} ms away (round trip): all nodes should be within {ROUND_TRIP_MS_MAX} ms"
@@ -113,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_far_node_is_told_once_with_what_to_set() {
+    fn a_distant_node_causes_one_warning_with_advice() {
         let round_trips = round_trips();
         measure(&round_trips, 2, &[1, 1, 1]);
         measure(&round_trips, 3, &[62, 61]);
@@ -126,7 +127,7 @@ mod tests {
             "{advice}"
         );
         assert_eq!(round_trips.advice(), None);
-        measure(&round_trips, 3, &[140; RECENT]);
+        measure(&round_trips, 3, &[140; SAMPLES_MAX]);
         assert!(
             round_trips
                 .advice()

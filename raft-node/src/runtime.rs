@@ -26,10 +26,10 @@ pub fn seed_this_thread(seed: u64) {
 
 /// A random number generator that uses the calling thread's seed, if it has one.
 #[derive(Debug, Clone, Copy)]
-pub struct Dice;
+pub struct SeededRng;
 
-impl Dice {
-    fn roll<T>(f: impl FnOnce(&mut dyn Rng) -> T) -> T {
+impl SeededRng {
+    fn with_rng<T>(f: impl FnOnce(&mut dyn Rng) -> T) -> T {
         SEEDED.with_borrow_mut(|seeded| match seeded {
             Some(seeded) => f(seeded),
             None => f(&mut rand::rng()),
@@ -37,19 +37,19 @@ impl Dice {
     }
 }
 
-impl TryRng for Dice {
+impl TryRng for SeededRng {
     type Error = Infallible;
 
     fn try_next_u32(&mut self) -> Result<u32, Infallible> {
-        Ok(Self::roll(|rng| rng.next_u32()))
+        Ok(Self::with_rng(|rng| rng.next_u32()))
     }
 
     fn try_next_u64(&mut self) -> Result<u64, Infallible> {
-        Ok(Self::roll(|rng| rng.next_u64()))
+        Ok(Self::with_rng(|rng| rng.next_u64()))
     }
 
     fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
-        Self::roll(|rng| rng.fill_bytes(bytes));
+        Self::with_rng(|rng| rng.fill_bytes(bytes));
         Ok(())
     }
 }
@@ -65,7 +65,7 @@ impl AsyncRuntime for Runtime {
     type Instant = <Tokio as AsyncRuntime>::Instant;
     type TimeoutError = <Tokio as AsyncRuntime>::TimeoutError;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = <Tokio as AsyncRuntime>::Timeout<R, T>;
-    type ThreadLocalRng = Dice;
+    type ThreadLocalRng = SeededRng;
     type Mpsc = <Tokio as AsyncRuntime>::Mpsc;
     type Watch = <Tokio as AsyncRuntime>::Watch;
     type Oneshot = <Tokio as AsyncRuntime>::Oneshot;
@@ -99,8 +99,8 @@ impl AsyncRuntime for Runtime {
         Tokio::is_panic(join_error)
     }
 
-    fn thread_rng() -> Dice {
-        Dice
+    fn thread_rng() -> SeededRng {
+        SeededRng
     }
 
     fn new(threads: usize) -> Self {
@@ -120,13 +120,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_repeats_itself_and_no_seed_does_not() {
-        let three = || [0; 3].map(|_| Dice.next_u64());
+    fn only_a_seeded_thread_is_reproducible() {
+        let three = || [0; 3].map(|_| SeededRng.next_u64());
         seed_this_thread(7);
         let first = three();
         seed_this_thread(7);
         assert_eq!(three(), first);
-        let other_thread = std::thread::spawn(move || [0; 3].map(|_| Dice.next_u64()));
+        let other_thread = std::thread::spawn(move || [0; 3].map(|_| SeededRng.next_u64()));
         assert_ne!(other_thread.join().unwrap(), first);
     }
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use prometheus::{IntCounter, IntGauge, Registry};
-use quorate_search::{Options, Running, Search, Source};
+use quorate_search::{Options, Search, SearchIndexer, Source};
 use quorate_state_machine::View;
-use quorate_storage::aside;
+use quorate_storage::block_in_place;
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
 
@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::metrics::Metrics;
 use crate::node::NodeCore;
 
-const MEASURE_EVERY: Duration = Duration::from_secs(1);
+const METRICS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the search index. If search is turned off, removes any old index and returns `None`.
 pub(crate) fn start<S: StateStore>(
@@ -25,11 +25,11 @@ pub(crate) fn start<S: StateStore>(
     node_dir: &NodeDir,
     registry: &Registry,
     metrics: &Metrics,
-) -> anyhow::Result<Option<Running>> {
+) -> anyhow::Result<Option<SearchIndexer>> {
     let dir = node_dir.search_dir();
     if !config.search {
         // An index that is not updated would keep the words of redacted messages.
-        if let Err(error) = aside(|| std::fs::remove_dir_all(&dir))
+        if let Err(error) = block_in_place(|| std::fs::remove_dir_all(&dir))
             && error.kind() != ErrorKind::NotFound
         {
             tracing::warn!(%error, dir = %dir.display(), "failed to remove the search index");
@@ -43,15 +43,15 @@ pub(crate) fn start<S: StateStore>(
         .behind_max
         .min(Duration::from_secs(config.journal_age_max_s) / 4);
     options.behind_changes_max = options.behind_changes_max.min(config.journal_changes_max / 4);
-    let running = Running::start(options, Followed(core.clone())).context("failed to start a thread")?;
+    let running = SearchIndexer::start(options, NodeSource(core.clone())).context("failed to start a thread")?;
     core.search.get_or_init(|| running.search());
-    measure(running.search(), registry, metrics).context("failed to set up metrics")?;
+    export_metrics(running.search(), registry, metrics).context("failed to set up metrics")?;
     Ok(Some(running))
 }
 
-struct Followed<S: StateStore>(Arc<NodeCore<S>>);
+struct NodeSource<S: StateStore>(Arc<NodeCore<S>>);
 
-impl<S: StateStore> Source for Followed<S> {
+impl<S: StateStore> Source for NodeSource<S> {
     fn read(&self, look: &mut dyn FnMut(&dyn View)) {
         self.0.state.read_once(look);
     }
@@ -61,7 +61,7 @@ impl<S: StateStore> Source for Followed<S> {
     }
 }
 
-fn measure(search: Search, registry: &Registry, metrics: &Metrics) -> prometheus::Result<()> {
+fn export_metrics(search: Search, registry: &Registry, metrics: &Metrics) -> prometheus::Result<()> {
     let gauge = |name: &str, help: &str| {
         let gauge = IntGauge::new(name, help)?;
         registry.register(Box::new(gauge.clone())).map(|()| gauge)
@@ -90,7 +90,7 @@ fn measure(search: Search, registry: &Registry, metrics: &Metrics) -> prometheus
                 gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
             }
             failures.inc_by(status.failures.saturating_sub(failures.get()));
-            tokio::time::sleep(MEASURE_EVERY).await;
+            tokio::time::sleep(METRICS_INTERVAL).await;
         }
     });
     Ok(())

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use quorate_client::wire::Cluster;
-use quorate_storage::node_dir::{DirAtRest, NodeDir};
+use quorate_storage::node_dir::{NodeDir, OfflineDir};
 
 use crate::config::{Config, Tls};
 use crate::following::IdRefused;
@@ -20,7 +20,7 @@ use crate::join::client;
 const ID_STEP: u64 = 100;
 /// How long to wait for the other nodes. At a cluster's first start none of them answers, and this node must start
 /// anyway.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// A marker file in the data directory: the cluster refused the node's id at its last start.
 const ID_REFUSED: &str = "ID_REFUSED";
 /// A marker file in the data directory: the node took a new id, and then found no cluster to join.
@@ -34,7 +34,7 @@ pub(crate) struct NoCluster;
 
 /// Chooses the node's id and returns the updated configuration. With a new id, the node joins instead of bootstrapping.
 ///
-/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`note_end`]
+/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`mark_if_id_must_change`]
 /// marks its directory, and the next start takes a new id. A directory without that marker keeps its id, because it may
 /// belong to a member that its leader has not contacted yet.
 pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
@@ -44,7 +44,7 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     let marks = [ID_REFUSED, NO_CLUSTER].map(|name| config.data_dir.join(name));
     let [is_refused, has_no_cluster] = marks.each_ref().map(|mark| mark.exists());
     let (mut refused, mut is_empty) = (None, true);
-    if let Some(held) = DirAtRest::hold(&config.data_dir)? {
+    if let Some(held) = OfflineDir::hold(&config.data_dir)? {
         let id = held.identity.node_id;
         is_empty = (is_refused || has_no_cluster) && held.clear_if_empty()?;
         refused = (is_empty && is_refused).then_some(id);
@@ -73,7 +73,7 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
 }
 
 /// If the node stopped because it needs another id, writes a marker file and adds advice to the error.
-pub(crate) fn note_end(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
+pub(crate) fn mark_if_id_must_change(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
     let (mark, next_id) = match (error.is::<IdRefused>(), error.is::<NoCluster>()) {
         (true, _) => (ID_REFUSED, "a new id"),
         (_, true) => (NO_CLUSTER, "its configured id"),
@@ -108,17 +108,21 @@ pub fn successor_in_directory(config: &Config) -> Option<u64> {
 /// Returns the greatest member id at this node's peer address, or `None` if there is none or no cluster answers.
 async fn member_at_own_address(config: &Config, urls: &[String]) -> anyhow::Result<Option<u64>> {
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
-    let answers = ask_each(urls, token, &config.tls).await?;
+    let answers = fetch_cluster_views(urls, token, &config.tls).await?;
     let members = answers.into_iter().flat_map(|cluster| cluster.nodes);
     let at_own_address = members.filter(|member| member.peer_addr == config.advertise_peer_addr);
     Ok(at_own_address.map(|member| member.id).max())
 }
 
 /// Asks each node for its view of the cluster. Nodes that fail or do not answer in time are left out.
-pub(crate) async fn ask_each(urls: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Vec<Cluster>> {
+pub(crate) async fn fetch_cluster_views(
+    urls: &[String],
+    token: Option<String>,
+    tls: &Tls,
+) -> anyhow::Result<Vec<Cluster>> {
     let ask = |url| {
         let client = client(std::slice::from_ref(url), token.clone(), tls);
-        async move { anyhow::Ok(tokio::time::timeout(ANSWER_WITHIN, client?.cluster()).await) }
+        async move { anyhow::Ok(tokio::time::timeout(REQUEST_TIMEOUT, client?.cluster()).await) }
     };
     let answers = futures::future::try_join_all(urls.iter().map(ask)).await;
     Ok(answers
@@ -151,7 +155,7 @@ mod tests {
     fn only_a_refused_id_marks_the_directory() {
         let dir = tempfile::tempdir().unwrap();
         let marks = |error: anyhow::Error| {
-            drop(note_end(dir.path(), error));
+            drop(mark_if_id_must_change(dir.path(), error));
             dir.path().join(ID_REFUSED).exists()
         };
         assert!(!marks(anyhow::anyhow!("a file was removed from the directory")));

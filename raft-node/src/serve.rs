@@ -11,12 +11,12 @@ use openraft::async_runtime::WatchReceiver;
 use prometheus::Registry;
 use quorate_api::tls::{ServerTls, TlsMetrics};
 use quorate_api::{ApiConfig, Limits, SharedReplica};
-use quorate_state_machine::{Home, RunId};
+use quorate_state_machine::{RunId, WaiterNode};
 use quorate_storage::files::FileDir;
 use quorate_storage::log::{DiskLog, LogOptions};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
-use quorate_storage::{FatalHook, aside};
+use quorate_storage::{FatalHook, block_in_place};
 use socket2::SockRef;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -30,10 +30,10 @@ use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::descriptors;
 use crate::files::Files;
-use crate::founding::{Founder, found_reporting_to};
-use crate::join::Joining;
+use crate::founding::{SeedNode, bootstrap_with_progress};
+use crate::join::JoinMode;
 use crate::metrics::Metrics;
-use crate::newest_backups::{Shown, newest_backups};
+use crate::newest_backups::{BackupGauges, newest_backups};
 use crate::node::NodeCore;
 use crate::peer_gauges::PeerGauges;
 use crate::peer_notes;
@@ -44,17 +44,17 @@ use crate::settings_metrics;
 use crate::start::{Parts, start_in};
 use crate::stores::open_stores;
 use crate::supervisor::Supervisor;
-use crate::tasks::tell_last;
+use crate::tasks::print_last_line;
 
 /// Extra time beyond the API's grace period for requests in progress, so that the API itself cancels them and then
 /// records them in the audit.
 const DRAIN_MARGIN: Duration = Duration::from_secs(2);
 /// The time after which an unfinished sync means that the disk hangs permanently. No working disk takes this long.
-const HUNG_FOR_GOOD: Duration = Duration::from_secs(30);
+const DISK_HANG_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time that the process has to exit after a fatal error, before it kills itself.
-const END_WITHIN: Duration = Duration::from_secs(5);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often sizes on disk and in memory are measured.
-const MEASURE_EVERY: Duration = Duration::from_secs(1);
+const METRICS_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of connections that wait to be accepted, capped by the kernel's `somaxconn`. Beyond it, a client
 /// waits a second and retries.
 const BACKLOG: i32 = 4096;
@@ -64,7 +64,7 @@ type Core = NodeCore<RocksState>;
 /// Runs a node until it gets a signal (`Ok`) or a fatal error (`Err`). `lines_dropped` returns how many log lines have
 /// been dropped since the process started.
 pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync + 'static) -> anyhow::Result<()> {
-    run_as(Joining::Added, config, lines_dropped).await
+    run_as(JoinMode::Added, config, lines_dropped).await
 }
 
 /// Like [`run`], but a node whose directory is empty replaces the member at its own address (see [`self_replacement`]).
@@ -74,18 +74,18 @@ pub async fn run_replacing_if_empty(
 ) -> anyhow::Result<()> {
     let config = self_replacement::choose_id(config).await?;
     let data_dir = config.data_dir.clone();
-    let ended = run_as(Joining::AtOwnAddress, config, lines_dropped).await;
-    ended.map_err(|error| self_replacement::note_end(&data_dir, error))
+    let ended = run_as(JoinMode::AtOwnAddress, config, lines_dropped).await;
+    ended.map_err(|error| self_replacement::mark_if_id_must_change(&data_dir, error))
 }
 
 async fn run_as(
-    joining: Joining,
+    joining: JoinMode,
     config: Config,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
     let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
     let on_fatal: FatalHook = Arc::new(move |reason: String| {
-        end_for_sure(reason.clone());
+        kill_after_timeout(reason.clone());
         // The first reason stops the process, so later ones may find no receiver.
         let _ = fatal_tx.send(reason);
     });
@@ -106,7 +106,7 @@ async fn run_as(
         ..Limits::default()
     };
     // This must precede opening the stores, which size their use of file descriptors by the limit.
-    descriptors::fit(&mut limits);
+    descriptors::fit_limits(&mut limits);
 
     let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
     if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context("failed to read the file REFUSED")? {
@@ -137,13 +137,13 @@ async fn run_as(
         wall: Arc::new(wall_ms),
         transport,
         cluster_id: identity.cluster_id,
-        on_cluster_id: Arc::new(move |id| Ok(aside(|| store_cluster_id.set_cluster_id(id))?)),
+        on_cluster_id: Arc::new(move |id| Ok(block_in_place(|| store_cluster_id.set_cluster_id(id))?)),
         log: log.clone(),
         state: state.clone(),
         snapshot_dir: node_dir.tmp_dir().join("snapshot"),
         free_bytes: {
             let node_dir = node_dir.clone();
-            Arc::new(move || aside(|| node_dir.free_bytes()))
+            Arc::new(move || block_in_place(|| node_dir.free_bytes()))
         },
         oldest_unsynced: {
             let log = log.clone();
@@ -155,7 +155,7 @@ async fn run_as(
     let supervisor = Supervisor::from_environment().map(Arc::new);
     let mut termination = Termination::listen()?;
     if let Some(from) = node_dir.seed() {
-        let founder = Founder {
+        let founder = SeedNode {
             store_id: parts.store_id,
             run: parts.run.0,
             from,
@@ -165,13 +165,13 @@ async fn run_as(
         };
         // The node may wait for the other nodes for days, so it serves HTTP and handles signals meanwhile.
         let (waits_for, missing) = watch::channel(Vec::new());
-        let home = Home {
+        let home = WaiterNode {
             node: config.id,
             run: parts.run,
         };
-        let _http = serve_meanwhile(&config, &client_listener, &limits, AwaitingPeers::new(home, missing))?;
+        let _http = serve_during_bootstrap(&config, &client_listener, &limits, AwaitingPeers::new(home, missing))?;
         let cluster_id = tokio::select! {
-            founded = found_reporting_to(waits_for, &config, founder, &mut peer_listener, &state, &log) => founded?,
+            founded = bootstrap_with_progress(waits_for, &config, founder, &mut peer_listener, &state, &log) => founded?,
             signal = termination.next() => {
                 tracing::info!(signal, "stopping before the cluster was bootstrapped");
                 log.close();
@@ -193,7 +193,7 @@ async fn run_as(
     )
     .await?;
     Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
-    let _hang_watch = HangWatch::start(log.clone(), parts_fatal)?;
+    let _hang_watch = DiskWatchdog::start(log.clone(), parts_fatal)?;
     let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
     let gauges = Gauges {
         core: core.clone(),
@@ -201,11 +201,11 @@ async fn run_as(
         node_dir: node_dir.clone(),
         lines_dropped: Box::new(lines_dropped),
         audit: audit.as_ref().map(Output::stalled),
-        backups: Shown::new(&registry)?,
+        backups: BackupGauges::new(&registry)?,
         peers: PeerGauges::new(&registry).context("failed to set up the metrics of peers")?,
     };
     let audit = Audit::start(core.clone(), audit);
-    tokio::spawn(gauges.keep_current(metrics));
+    tokio::spawn(gauges.update_periodically(metrics));
     let stop_http = CancellationToken::new();
     let api = ApiConfig {
         registry,
@@ -225,7 +225,7 @@ async fn run_as(
     tokio::select! {
         reason = fatal_rx.recv() => {
             // Exit without waiting for anything: a write that is not durable yet was never acknowledged. (RocksDB
-            // flushes the state when it is closed, and `end_for_sure` limits the time for that.)
+            // flushes the state when it is closed, and `kill_after_timeout` limits the time for that.)
             let reason = reason.unwrap_or_else(|| "the node stopped for no stated reason".to_owned());
             return Err(core.fatal_error(reason));
         }
@@ -249,7 +249,7 @@ async fn run_as(
         () = shut_down => {}
         Some(reason) = fatal_rx.recv() => bail!(reason),
         _ = termination.next() => {
-            end_for_sure("ended by a second signal".to_owned());
+            kill_after_timeout("ended by a second signal".to_owned());
             bail!("ended by a second signal");
         }
     }
@@ -277,7 +277,7 @@ fn spawn_http(
 }
 
 /// Serves HTTP on a copy of the listener, with separate metrics, until the returned guard is dropped.
-fn serve_meanwhile(
+fn serve_during_bootstrap(
     config: &Config,
     listener: &TcpListener,
     limits: &Limits,
@@ -298,14 +298,14 @@ fn serve_meanwhile(
     Ok(stop.drop_guard())
 }
 
-/// Kills the process if it is still running after `END_WITHIN`, for example because a thread hangs in the kernel on a
+/// Kills the process if it is still running after `EXIT_TIMEOUT`, for example because a thread hangs in the kernel on a
 /// dead disk. The normal exit through `main` waits for all threads, because RocksDB's must not run while statics are
 /// destroyed.
-fn end_for_sure(reason: String) {
+fn kill_after_timeout(reason: String) {
     let watchdog = std::thread::Builder::new().name("last-resort".to_owned());
     let spawned = watchdog.spawn(move || {
-        std::thread::sleep(END_WITHIN);
-        tell_last(format!("quorate: {reason}; a thread hangs, so the process is killed"));
+        std::thread::sleep(EXIT_TIMEOUT);
+        print_last_line(format!("quorate: {reason}; a thread hangs, so the process is killed"));
         // Unlike `abort` or `exit`, SIGKILL runs no more code of this process.
         let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGKILL);
     });
@@ -316,19 +316,19 @@ fn end_for_sure(reason: String) {
 
 /// A watchdog that stops the node if a log write hangs. It has its own thread, because a hanging disk can block all
 /// threads of the runtime, including the task that hands over leadership (see `disk`).
-struct HangWatch {
+struct DiskWatchdog {
     /// Dropping this sender stops the thread.
     stop: Option<std::sync::mpsc::Sender<()>>,
     thread: Option<std::thread::JoinHandle<()>>,
 }
 
-impl HangWatch {
+impl DiskWatchdog {
     fn start(log: DiskLog, on_fatal: FatalHook) -> anyhow::Result<Self> {
         let (stop, stopped) = std::sync::mpsc::channel::<()>();
         let watch = move || {
-            while let Err(std::sync::mpsc::RecvTimeoutError::Timeout) = stopped.recv_timeout(MEASURE_EVERY) {
-                if log.oldest_unsynced().is_some_and(|age| age >= HUNG_FOR_GOOD) {
-                    let seconds = HUNG_FOR_GOOD.as_secs();
+            while let Err(std::sync::mpsc::RecvTimeoutError::Timeout) = stopped.recv_timeout(METRICS_INTERVAL) {
+                if log.oldest_unsynced().is_some_and(|age| age >= DISK_HANG_TIMEOUT) {
+                    let seconds = DISK_HANG_TIMEOUT.as_secs();
                     on_fatal(format!(
                         "the disk hangs: a write of the log has not completed within {seconds} s"
                     ));
@@ -344,7 +344,7 @@ impl HangWatch {
     }
 }
 
-impl Drop for HangWatch {
+impl Drop for DiskWatchdog {
     fn drop(&mut self) {
         // Stop the thread, because it owns a handle of the log, which must be closed before the process exits.
         drop(self.stop.take());
@@ -361,7 +361,7 @@ fn open_tls(config: &Config, registry: &Registry) -> anyhow::Result<(Option<Serv
     let (tls, metrics) = (&config.tls, TlsMetrics::new(registry));
     let client = match &tls.client {
         Some(files) => {
-            let opened = ServerTls::open_at(&config.advertise_client_url, files, tls.optional, metrics.clone());
+            let opened = ServerTls::open_for_url(&config.advertise_client_url, files, tls.optional, metrics.clone());
             Some(opened.map_err(|why| anyhow!("tls-cert: {why}"))?)
         }
         None => None,
@@ -428,16 +428,16 @@ struct Gauges {
     node_dir: Arc<NodeDir>,
     lines_dropped: Box<dyn Fn() -> u64 + Send + Sync>,
     audit: Option<Stalled>,
-    backups: Shown,
+    backups: BackupGauges,
     peers: PeerGauges,
 }
 
 impl Gauges {
-    async fn keep_current(mut self, metrics: Metrics) {
+    async fn update_periodically(mut self, metrics: Metrics) {
         let core = self.core.clone();
         let mut leadership = core.raft.server_metrics();
         let mut last_leader = None;
-        let mut ticks = tokio::time::interval(MEASURE_EVERY);
+        let mut ticks = tokio::time::interval(METRICS_INTERVAL);
         loop {
             let leader = leadership.borrow_and_update().current_leader;
             if leader.is_some() && leader != last_leader {
@@ -452,7 +452,7 @@ impl Gauges {
             metrics.is_leader.set(i64::from(live == Some(core.book.id)));
             tokio::select! {
                 changed = leadership.changed() => if changed.is_err() { return },
-                _ = ticks.tick() => aside(|| self.read(&metrics)),
+                _ = ticks.tick() => block_in_place(|| self.read(&metrics)),
             }
         }
     }

@@ -28,7 +28,7 @@ pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Resu
         (
             "quorate_fds_wanted",
             "The open file limit that the node needs. With a lower limit it admits fewer connections.",
-            descriptors::wanted(&Limits::default()),
+            descriptors::required_limit(&Limits::default()),
         ),
     ] {
         let gauge = IntGauge::new(name, help)?;

@@ -42,11 +42,11 @@ struct Shared {
     dir: PathBuf,
     taken: AtomicU64,
     /// The lock is held only briefly, never across an await.
-    kept: Mutex<Kept>,
+    kept: Mutex<Retained>,
 }
 
 #[derive(Default)]
-struct Kept {
+struct Retained {
     newest: Option<Snapshot>,
     /// A snapshot from `prepare` that the Raft core has not asked for yet.
     prepared: Option<Snapshot>,
@@ -106,7 +106,7 @@ impl<S: StateStore> Snapshots<S> {
         };
         let is_promised = newest.as_ref().is_some_and(|newest| newest.snapshot.is_none());
         if is_promised || newest.is_none() && installed.is_some() {
-            let snapshot = self.take_or_promise().await?;
+            let snapshot = self.take_or_defer().await?;
             self.keep(&snapshot);
             return Ok(Some(snapshot));
         }
@@ -115,7 +115,7 @@ impl<S: StateStore> Snapshots<S> {
 
     /// Takes a snapshot, or returns only its metadata if the files cannot be written. The Raft core would treat an
     /// error as fatal, whereas on a full disk it does no harm to write the files later.
-    async fn take_or_promise(&self) -> io::Result<Snapshot> {
+    async fn take_or_defer(&self) -> io::Result<Snapshot> {
         match self.take().await {
             Ok(snapshot) => Ok(snapshot),
             Err(error) => {
@@ -157,7 +157,7 @@ impl<S: StateStore> Snapshots<S> {
         .await
     }
 
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn kept(&self) -> MutexGuard<'_, Retained> {
         self.shared.kept.lock().expect("no panic while the lock is held")
     }
 }
@@ -184,7 +184,7 @@ impl<S: StateStore> RaftSnapshotBuilder<TypeConfig> for Snapshots<S> {
         let prepared = self.kept().prepared.take();
         let snapshot = match prepared {
             Some(snapshot) => snapshot,
-            None => self.take_or_promise().await?,
+            None => self.take_or_defer().await?,
         };
         self.keep(&snapshot);
         Ok(snapshot)
@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_snapshot_that_cannot_be_written_is_promised_and_taken_later() {
+    async fn a_snapshot_that_cannot_be_written_is_taken_later() {
         let tmp = tempfile::tempdir().unwrap();
         // Creating a directory below a regular file fails, which simulates a full disk.
         let full = tmp.path().join("full");

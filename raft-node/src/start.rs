@@ -16,15 +16,15 @@ use tokio_util::sync::CancellationToken;
 use crate::backups::Backups;
 use crate::bootstrap::{bootstrap, wiped_message};
 use crate::changes::Changes;
-use crate::clock::{Clock, Wall};
+use crate::clock::{Clock, WallClock};
 use crate::cluster_time::ClusterTime;
-use crate::compaction::Compaction;
+use crate::compaction::CompactionTrigger;
 use crate::config::{Config, InitialMember};
 use crate::disk::{DiskGuard, FreeBytes, OldestUnsynced};
-use crate::duties::Duties;
+use crate::duties::BackgroundTasks;
 use crate::failover::Failover;
 use crate::following::{IdRefused, removed_message};
-use crate::join::{Joining, join_as};
+use crate::join::{JoinMode, join_as};
 use crate::leadership::LeaderContact;
 use crate::log_store::{RaftLog, sync_upto};
 use crate::metrics::Metrics;
@@ -33,19 +33,19 @@ use crate::peer_notes;
 use crate::peers::network::Network;
 use crate::peers::pool::Hooks;
 use crate::peers::transport::{BoxListener, SharedTransport};
-use crate::peers::{PeerBook, Pool, server};
+use crate::peers::{MemberList, Pool, server};
 use crate::proposer::Proposer;
 use crate::raft_config::raft_config;
 use crate::read_index::{ROUND_ROUND_TRIPS, ROUND_TIMEOUT, ReadIndex, Round};
 use crate::reports::Reports;
 use crate::round_trips::RoundTrips;
-use crate::self_replacement::note_end;
+use crate::self_replacement::mark_if_id_must_change;
 use crate::snapshots::Snapshots;
 use crate::state_machine::Machine;
-use crate::tasks::spawn_vital;
+use crate::tasks::spawn_critical;
 use crate::versions::Supported;
 use crate::watchers::Watchers;
-use crate::whispers::Whispers;
+use crate::whispers::Gossip;
 
 pub type OnClusterId = Arc<dyn Fn(&str) -> anyhow::Result<()> + Send + Sync>;
 
@@ -53,7 +53,7 @@ pub struct Parts<L, S> {
     pub store_id: u128,
     /// The unique id of this run of the process.
     pub run: RunId,
-    pub wall: Wall,
+    pub wall: WallClock,
     pub transport: SharedTransport,
     /// `None` until this node has been part of a cluster.
     pub cluster_id: Option<String>,
@@ -79,13 +79,13 @@ pub async fn start<L: LogStore, S: StateStore>(
     parts: Parts<L, S>,
     stop_peers: CancellationToken,
 ) -> anyhow::Result<Arc<NodeCore<S>>> {
-    start_in(None, Joining::Added, config, peer_listener, parts, stop_peers).await
+    start_in(None, JoinMode::Added, config, peer_listener, parts, stop_peers).await
 }
 
 /// Like [`start`]. If `dir` is given, the node also stores its notes on peers there, and its refusal if it is refused.
 pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     dir: Option<Arc<NodeDir>>,
-    joining: Joining,
+    joining: JoinMode,
     config: &Config,
     peer_listener: BoxListener,
     parts: Parts<L, S>,
@@ -112,7 +112,12 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         peer_addr: config.advertise_peer_addr.clone(),
         client_url: config.advertise_client_url.clone(),
     };
-    let book = Arc::new(PeerBook::new(config.id, store_id, &config.initial_cluster, cluster_id));
+    let book = Arc::new(MemberList::new(
+        config.id,
+        store_id,
+        &config.initial_cluster,
+        cluster_id,
+    ));
     let pool = Pool::new(book.clone(), transport, metrics.peers.clone());
     let watchers = Arc::new(Watchers::default());
     let snapshots = Snapshots::open(state.clone(), &snapshot_dir).context("failed to clean up old snapshots")?;
@@ -133,7 +138,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     let tail = log.state().last;
     let (own_log, own_applied) = (log.clone(), applied.clone());
     book.confirmations
-        .set_own(move || (own_log.state(), own_applied.borrow().log_id));
+        .set_own_state_reader(move || (own_log.state(), own_applied.borrow().log_id));
     let raft = Raft::new(
         config.id,
         raft_config(config)?,
@@ -145,7 +150,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     .context("failed to start the Raft core")?;
     hashes.open();
     let time = Arc::new(ClusterTime::new(wall));
-    let wall: Wall = {
+    let wall: WallClock = {
         let time = time.clone();
         Arc::new(move || time.now_ms())
     };
@@ -179,7 +184,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             failover: Failover::new(metrics.elections.clone()),
             changes: Changes::default(),
             hashes,
-            whispers: Whispers::default(),
+            whispers: Gossip::default(),
             backups: Backups::default(),
             files: OnceLock::new(),
             wall,
@@ -188,7 +193,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             search: std::sync::OnceLock::new(),
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),
-            compaction: Compaction::default(),
+            compaction: CompactionTrigger::default(),
             versions,
             incoming_dir: snapshot_dir,
             tls: config.tls.clone(),
@@ -210,7 +215,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     if let Some(dir) = &dir {
         peer_notes::restore(&core, dir);
     }
-    let duties = Duties {
+    let duties = BackgroundTasks {
         dir,
         own: own.clone(),
         log,
@@ -219,14 +224,14 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         free_bytes,
         oldest_unsynced,
         on_cluster_id: on_cluster_id.clone(),
-        compared: metrics.verify,
+        verify_metrics: metrics.verify,
     };
-    duties.begin(config, &core);
+    duties.spawn(config, &core);
     let (id, told) = (config.id, core.clone());
     let peers = server::serve(peer_listener, core.clone(), stop_peers, move |wiped| {
-        told.end_for_refused_id(wiped_message(id, store_id, wiped.told_by, wiped.known));
+        told.exit_for_refused_id(wiped_message(id, store_id, wiped.told_by, wiped.known));
     });
-    spawn_vital("the peer server", on_fatal.clone(), peers);
+    spawn_critical("the peer server", on_fatal.clone(), peers);
     let (starting, initial, endpoints) = (core.clone(), config.initial_cluster.clone(), config.join.clone());
     let tls = config.tls.clone();
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
@@ -239,8 +244,8 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         // Ignore the error if this node is refused: the refusal has stopped the Raft core, and reports the real reason.
         if let (Err(error), Ok(())) = (started, ending.book.confirmations.check()) {
             match error.downcast() {
-                Ok(IdRefused(reason)) => ending.end_for_refused_id(reason),
-                Err(error) => on_fatal(format!("{:#}", note_end(&data_dir, error))),
+                Ok(IdRefused(reason)) => ending.exit_for_refused_id(reason),
+                Err(error) => on_fatal(format!("{:#}", mark_if_id_must_change(&data_dir, error))),
             }
         }
     });
@@ -268,7 +273,7 @@ fn hooks<S: StateStore>(core: &Arc<NodeCore<S>>) -> Hooks {
         leads_with_majority: Box::new(move || asked.upgrade().is_some_and(|core| core.holds_lease())),
         removed: Box::new(move |told_by| {
             if let Some(core) = removed.upgrade() {
-                core.end_for_refused_id(removed_message(core.book.id, told_by));
+                core.exit_for_refused_id(removed_message(core.book.id, told_by));
             }
         }),
         is_failover: Box::new(move |term| {

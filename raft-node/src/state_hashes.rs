@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_storage::state::StateStore;
-use quorate_storage::{FatalHook, aside};
+use quorate_storage::{FatalHook, block_in_place};
 use tokio::sync::{Semaphore, watch};
 
 use crate::tasks::start_blocking;
@@ -31,7 +31,7 @@ type Slots = BTreeMap<u64, watch::Receiver<Option<HashResult>>>;
 #[derive(Clone)]
 pub struct StateHashes {
     slots: Arc<watch::Sender<Slots>>,
-    turn: Arc<Semaphore>,
+    permit: Arc<Semaphore>,
     open: Arc<AtomicBool>,
 }
 
@@ -39,7 +39,7 @@ impl Default for StateHashes {
     fn default() -> Self {
         Self {
             slots: Arc::new(watch::Sender::new(Slots::new())),
-            turn: Arc::new(Semaphore::new(1)),
+            permit: Arc::new(Semaphore::new(1)),
             open: Arc::default(),
         }
     }
@@ -66,12 +66,12 @@ impl StateHashes {
             }
         });
         // A node that is catching up applies many marks at once. Only the first is worth hashing.
-        let Ok(turn) = self.turn.clone().try_acquire_owned() else {
+        let Ok(turn) = self.permit.clone().try_acquire_owned() else {
             tx.send_replace(Some(Err("this node was busy with another hash".to_owned())));
             return;
         };
         // The snapshot exists when this call returns, so later writes cannot change the hash.
-        let hash = aside(|| state.hash_later());
+        let hash = block_in_place(|| state.hash_later());
         start_blocking(move || {
             let result = hash().map(|hash| StateHash { revision, hash });
             if let Err(error) = &result {

@@ -15,7 +15,7 @@ use quorate_state_machine::{
     query,
 };
 use quorate_storage::state::{Applied, StateStore};
-use quorate_storage::{FatalHook, aside_if, log};
+use quorate_storage::{FatalHook, block_in_place_if, log};
 use tokio::sync::watch;
 
 use crate::membership::MembershipRecord;
@@ -35,14 +35,14 @@ const BATCH_ENTRIES_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 16 << 20;
 /// The batch size from which commands are applied on a blocking thread: roughly 100 sends, which take half a
 /// millisecond. (Commands that are slow regardless of their size declare that in their traits.)
-const ASIDE_FROM_BYTES: usize = 32 << 10;
+const BLOCKING_BYTES_MIN: usize = 32 << 10;
 
 /// A committed entry, and the responder that waits for its outcomes, if any.
 type Committed = (Entry, Option<ApplyResponder<TypeConfig>>);
 
 /// What this node has applied, as readers and the proposer see it. It is published only after the changes are readable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AppliedNow {
+pub struct AppliedState {
     /// The last applied entry, or `None` before the first one.
     pub log_id: Option<log::LogId>,
     pub epoch: Epoch,
@@ -56,13 +56,13 @@ pub struct AppliedNow {
     pub next_expiry_ms: Option<u64>,
 }
 
-impl AppliedNow {
+impl AppliedState {
     pub fn index(&self) -> u64 {
         self.log_id.map_or(0, |id| id.index)
     }
 
     /// Returns this node's estimate of the current time on the replicated clock.
-    pub fn reckoned_ms(&self) -> u64 {
+    pub fn estimated_ms(&self) -> u64 {
         let since_ms = u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.elapsed_ms.saturating_add(since_ms)
     }
@@ -83,7 +83,7 @@ pub struct Machine<S> {
     last: Option<log::LogId>,
     membership: MembershipRecord,
     removed: watch::Sender<Removed>,
-    applied: watch::Sender<AppliedNow>,
+    applied: watch::Sender<AppliedState>,
     /// A copy of `applied`'s `next_expiry_ms`, for tasks that should not be woken for every entry.
     next_expiry: watch::Sender<Option<u64>>,
     watchers: Arc<Watchers>,
@@ -107,7 +107,9 @@ impl<S: StateStore> Machine<S> {
         on_fatal: FatalHook,
     ) -> io::Result<Self> {
         let Applied { last, membership } = state.applied().map_err(io::Error::other)?;
-        let now = state.read(|view| standing(view, last)).map_err(io::Error::other)?;
+        let now = state
+            .read(|view| read_applied_state(view, last))
+            .map_err(io::Error::other)?;
         // Check the version first, because data written under another version may not be readable.
         versions.check(now.version).map_err(io::Error::other)?;
         let membership = MembershipRecord::decode(&membership)?;
@@ -135,7 +137,7 @@ impl<S: StateStore> Machine<S> {
         Self { leader_changes, ..self }
     }
 
-    pub fn applied_now(&self) -> watch::Receiver<AppliedNow> {
+    pub fn applied_now(&self) -> watch::Receiver<AppliedState> {
         self.applied.subscribe()
     }
 
@@ -153,7 +155,7 @@ impl<S: StateStore> Machine<S> {
         self.hashes.clone()
     }
 
-    fn publish(&self, now: AppliedNow) {
+    fn publish(&self, now: AppliedState) {
         self.applied.send_modify(|shown| {
             // Keep `since` if the replicated clock has not changed, so that the estimate of the current time does not
             // jump back.
@@ -162,7 +164,7 @@ impl<S: StateStore> Machine<S> {
             } else {
                 now.since
             };
-            *shown = AppliedNow { since, ..now };
+            *shown = AppliedState { since, ..now };
         });
         self.next_expiry.send_if_modified(|shown| {
             let before = std::mem::replace(shown, now.next_expiry_ms);
@@ -199,7 +201,7 @@ impl<S: StateStore> Machine<S> {
         let log_ids = batch.iter().map(|(entry, _)| to_stored_log_id(entry.log_id));
         self.leader_changes.observe(self.last.into_iter().chain(log_ids));
         let start = Instant::now();
-        let (outcomes, now) = aside_if(bytes >= ASIDE_FROM_BYTES, || self.write_batch(&batch, last))?;
+        let (outcomes, now) = block_in_place_if(bytes >= BLOCKING_BYTES_MIN, || self.write_batch(&batch, last))?;
         self.metrics
             .observe(batch.len(), outcomes.iter().map(Vec::len).sum(), start.elapsed());
 
@@ -222,7 +224,7 @@ impl<S: StateStore> Machine<S> {
     }
 
     /// Applies the entries in one write to the state. Returns each entry's outcomes, and the new applied position.
-    fn write_batch(&mut self, batch: &[Committed], last: log::LogId) -> io::Result<(Vec<Vec<Outcome>>, AppliedNow)> {
+    fn write_batch(&mut self, batch: &[Committed], last: log::LogId) -> io::Result<(Vec<Vec<Outcome>>, AppliedState)> {
         for (entry, _) in batch {
             if let EntryPayload::Membership(membership) = &entry.payload {
                 self.membership
@@ -239,7 +241,7 @@ impl<S: StateStore> Machine<S> {
                     EntryPayload::Blank | EntryPayload::Membership(_) => Vec::new(),
                 });
             }
-            let now = standing(&overlay, Some(last)).map_err(io::Error::other)?;
+            let now = read_applied_state(&overlay, Some(last)).map_err(io::Error::other)?;
             io::Result::Ok((outcomes, overlay.into_changes_and_cache(), now))
         })?;
         let applied = Applied {
@@ -257,7 +259,8 @@ impl<S: StateStore> Machine<S> {
         let apply_one = |command: &[u8]| {
             let envelope = Envelope::decode(command).map_err(io::Error::other)?;
             let may_take_long = envelope.command.traits().long;
-            let outcome = aside_if(may_take_long, || apply(overlay, entry.meta, envelope)).map_err(io::Error::other)?;
+            let outcome =
+                block_in_place_if(may_take_long, || apply(overlay, entry.meta, envelope)).map_err(io::Error::other)?;
             // Check at once, because this build may be unable to read the commands that follow.
             if let Ok(Response::VersionRaised(VersionRaised { version })) = outcome.response {
                 self.check_version(version)?;
@@ -279,15 +282,15 @@ impl<S: StateStore> Machine<S> {
 }
 
 /// Reads the state's epoch, revision, clock and version. `last` is the state's last applied entry.
-fn standing<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> Result<AppliedNow, Fatal> {
-    let query::Standing {
+fn read_applied_state<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> Result<AppliedState, Fatal> {
+    let query::StateProgress {
         epoch,
         revision,
         elapsed_ms,
         version,
         next_expiry_ms,
-    } = query::standing(view, SpaceId::MAIN)?;
-    Ok(AppliedNow {
+    } = query::progress(view, SpaceId::MAIN)?;
+    Ok(AppliedState {
         log_id: last,
         epoch,
         revision,
@@ -354,7 +357,7 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
         }
         let now = self
             .state
-            .read(|view| standing(view, applied.last))
+            .read(|view| read_applied_state(view, applied.last))
             .map_err(io::Error::other)?;
         self.check_version(now.version)?;
         self.last = applied.last;

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::node::{NOT_RECOVERED, NodeCore};
 use crate::peers::admin::Change;
-use crate::peers::frame::{NodeState, StatusAnswer};
+use crate::peers::frame::{NodeState, StatusReply};
 use crate::peers::resolver;
 use crate::reports::LAG_ENTRIES_MAX;
 
@@ -27,13 +27,13 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    pub fn status_answer(&self) -> StatusAnswer {
+    pub fn status_answer(&self) -> StatusReply {
         let metrics = self.raft.metrics();
         let (term, last_log) = {
             let metrics = metrics.borrow_watched();
             (metrics.current_term, metrics.last_log_index.unwrap_or(0))
         };
-        StatusAnswer {
+        StatusReply {
             id: self.book.id,
             state: self.raft_state(),
             term,
@@ -92,7 +92,7 @@ impl<S: StateStore> NodeCore<S> {
         let voters: Vec<u64> = membership.voter_ids().collect();
         let members = self.book.members();
         let within = deadline.saturating_duration_since(Instant::now()).min(STATUS_TIMEOUT);
-        let (mut answers, ()) = tokio::join!(self.ask_members_within(within), self.collect_reports(within));
+        let (mut answers, ()) = tokio::join!(self.poll_members_within(within), self.collect_reports(within));
         let leader = self.live_leader();
         let changes = answers
             .values()

@@ -5,7 +5,7 @@ use quorate_state_machine::{SpaceId, query};
 use quorate_storage::log::{DiskLog, LogOptions, LogStore};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
-use quorate_storage::{FatalHook, check_agreement};
+use quorate_storage::{FatalHook, check_consistency};
 
 /// Opens the state and the log, and fails if either has lost data. `cluster_version_max` is the highest version that a
 /// new cluster with this node can have.
@@ -22,7 +22,7 @@ pub(crate) fn open_stores(
         dir.clear_log_of_seed()?;
     }
     let version = match dir.log_dir().exists() || is_seed {
-        true => state.read(|view| query::standing(view, SpaceId::MAIN))?.version,
+        true => state.read(|view| query::progress(view, SpaceId::MAIN))?.version,
         false => cluster_version_max,
     };
     // Keep the old log format as long as the cluster can still be downgraded to an older build.
@@ -34,7 +34,7 @@ pub(crate) fn open_stores(
     // Skip the check for a seed. An interrupted bootstrap may have applied the first entry to the state. The log of
     // that attempt has just been removed, and nothing in it was acknowledged.
     if !is_seed {
-        check_agreement(dir, &log.state(), state.applied()?.last, state.installed())?;
+        check_consistency(dir, &log.state(), state.applied()?.last, state.installed())?;
     }
     Ok((state, log))
 }

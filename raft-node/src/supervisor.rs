@@ -19,9 +19,9 @@ use tokio::time::Instant;
 use crate::node::NodeCore;
 
 /// How often the watchdog is pinged, and the status is sent if it has changed.
-const SAY_EVERY: Duration = Duration::from_secs(1);
+const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 /// The shorter interval during startup, when systemd is waiting for the node.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A node that has found no leader for this long counts as started. Otherwise a script that starts the nodes one after
 /// another would wait for this node before it has started a majority.
 const WITHOUT_LEADER_MAX: Duration = Duration::from_secs(30);
@@ -30,14 +30,14 @@ pub struct Supervisor {
     socket: UnixDatagram,
     address: SocketAddr,
     /// The watchdog time-out: the process is killed if it sends no ping for this long.
-    patience: Option<Duration>,
+    watchdog_timeout: Option<Duration>,
 }
 
 impl Supervisor {
     /// Sets up notifications from the environment. Returns `None` if `NOTIFY_SOCKET` is unset or unusable.
     pub fn from_environment() -> Option<Self> {
         let address = std::env::var_os("NOTIFY_SOCKET").filter(|address| !address.is_empty())?;
-        let patience = patience(
+        let patience = watchdog_timeout(
             std::env::var("WATCHDOG_USEC").ok(),
             std::env::var("WATCHDOG_PID").ok(),
             std::process::id(),
@@ -58,29 +58,30 @@ impl Supervisor {
         Ok(Self {
             socket,
             address,
-            patience,
+            watchdog_timeout: patience,
         })
     }
 
-    fn say(&self, words: &str) -> io::Result<()> {
+    fn notify(&self, words: &str) -> io::Result<()> {
         self.socket.send_to_addr(words.as_bytes(), &self.address).map(drop)
     }
 
     /// Reports that the node has begun to shut down, which may take a while.
     pub fn say_stopping(&self) {
-        if let Err(error) = self.say("STOPPING=1\nSTATUS=shutting down") {
+        if let Err(error) = self.notify("STOPPING=1\nSTATUS=shutting down") {
             tracing::debug!(%error, "failed to notify the supervisor");
         }
     }
 
-    fn alive_every(&self) -> Duration {
-        self.patience.map_or(SAY_EVERY, |patience| SAY_EVERY.min(patience / 3))
+    fn ping_interval(&self) -> Duration {
+        self.watchdog_timeout
+            .map_or(NOTIFY_INTERVAL, |patience| NOTIFY_INTERVAL.min(patience / 3))
     }
 
-    fn say_alive(&self) {
-        if self.patience.is_some() {
+    fn ping_watchdog(&self) {
+        if self.watchdog_timeout.is_some() {
             // A lost ping does no harm, because the next one follows soon.
-            let _ = self.say("WATCHDOG=1");
+            let _ = self.notify("WATCHDOG=1");
         }
     }
 
@@ -88,19 +89,19 @@ impl Supervisor {
     /// counts as started meanwhile, so that a script that starts the nodes one after another proceeds to the missing
     /// ones.
     pub async fn keep_waiting(&self, missing: watch::Receiver<Vec<u64>>) -> Infallible {
-        let alive_every = self.alive_every();
+        let alive_every = self.ping_interval();
         let mut said = String::new();
         loop {
-            self.say_alive();
-            let words = words_while_waiting(&missing.borrow());
+            self.ping_watchdog();
+            let words = bootstrap_status_message(&missing.borrow());
             if let Some(words) = words
                 && words != said
-                && self.say(&words).is_ok()
+                && self.notify(&words).is_ok()
             {
                 said = words;
             }
             tokio::time::sleep(match said.is_empty() {
-                true => LOOK_EVERY.min(alive_every),
+                true => STARTUP_POLL_INTERVAL.min(alive_every),
                 false => alive_every,
             })
             .await;
@@ -109,11 +110,11 @@ impl Supervisor {
 
     /// Sends status updates until the node begins to stop, and after that only watchdog pings.
     pub async fn keep_informed<S: StateStore>(self: Arc<Self>, core: Arc<NodeCore<S>>) {
-        let alive_every = self.alive_every();
+        let alive_every = self.ping_interval();
         let (mut started, mut said) = (false, String::new());
         let mut last_leader = Instant::now();
         loop {
-            self.say_alive();
+            self.ping_watchdog();
             if !core.stopping.is_cancelled() {
                 let leader = core.live_leader();
                 if leader.is_some() {
@@ -121,15 +122,15 @@ impl Supervisor {
                 }
                 let readiness = core.readiness();
                 started |= counts_as_started(readiness.is_ok(), core.book.has_members(), last_leader.elapsed());
-                let words = words(started, &readiness, leader, core.book.id);
-                if words != said && self.say(&words).is_ok() {
+                let words = status_message(started, &readiness, leader, core.book.id);
+                if words != said && self.notify(&words).is_ok() {
                     said = words;
                 }
             }
             tokio::time::sleep(if started {
                 alive_every
             } else {
-                LOOK_EVERY.min(alive_every)
+                STARTUP_POLL_INTERVAL.min(alive_every)
             })
             .await;
         }
@@ -137,7 +138,7 @@ impl Supervisor {
 }
 
 /// Returns the watchdog time-out, if the watchdog is enabled for this process.
-fn patience(microseconds: Option<String>, pid: Option<String>, own_pid: u32) -> Option<Duration> {
+fn watchdog_timeout(microseconds: Option<String>, pid: Option<String>, own_pid: u32) -> Option<Duration> {
     if pid.is_some_and(|pid| pid != own_pid.to_string()) {
         return None;
     }
@@ -152,7 +153,7 @@ fn counts_as_started(ready: bool, has_cluster: bool, without_leader: Duration) -
     ready || !has_cluster || without_leader >= WITHOUT_LEADER_MAX
 }
 
-fn words(started: bool, readiness: &Result<(), String>, leader: Option<u64>, own: u64) -> String {
+fn status_message(started: bool, readiness: &Result<(), String>, leader: Option<u64>, own: u64) -> String {
     let ready = if started { "READY=1\n" } else { "" };
     let status = match (readiness, leader) {
         (Err(reason), _) => format!("not ready: {reason}"),
@@ -164,7 +165,7 @@ fn words(started: bool, readiness: &Result<(), String>, leader: Option<u64>, own
 }
 
 /// Builds the notification for a node that waits to bootstrap. Returns `None` if no node is known to be missing yet.
-fn words_while_waiting(missing: &[u64]) -> Option<String> {
+fn bootstrap_status_message(missing: &[u64]) -> Option<String> {
     let missing: Vec<String> = missing.iter().map(u64::to_string).collect();
     let words = || {
         format!(
@@ -216,21 +217,24 @@ mod tests {
     #[test]
     fn the_status_says_what_a_node_waits_for() {
         let waits = Err("no leader is known".to_owned());
-        assert_eq!(words(false, &waits, None, 1), "STATUS=not ready: no leader is known");
         assert_eq!(
-            words(true, &Ok(()), Some(2), 1),
+            status_message(false, &waits, None, 1),
+            "STATUS=not ready: no leader is known"
+        );
+        assert_eq!(
+            status_message(true, &Ok(()), Some(2), 1),
             "READY=1\nSTATUS=ready, follows node 2"
         );
         assert_eq!(
-            words(true, &Ok(()), Some(1), 1),
+            status_message(true, &Ok(()), Some(1), 1),
             "READY=1\nSTATUS=ready, leads the cluster"
         );
     }
 
     #[test]
     fn a_node_that_waits_to_begin_a_cluster_counts_as_started() {
-        assert_eq!(words_while_waiting(&[]), None);
-        let words = words_while_waiting(&[2, 3]).expect("two nodes are missing");
+        assert_eq!(bootstrap_status_message(&[]), None);
+        let words = bootstrap_status_message(&[2, 3]).expect("two nodes are missing");
         assert_eq!(
             words,
             "READY=1\nSTATUS=not ready: waiting for nodes 2, 3 to begin a new cluster"
@@ -240,10 +244,13 @@ mod tests {
     #[test]
     fn only_the_process_that_is_watched_says_that_it_is_alive() {
         let some = |text: &str| Some(text.to_owned());
-        assert_eq!(patience(some("2000000"), some("7"), 7), Some(Duration::from_secs(2)));
-        assert_eq!(patience(some("2000000"), None, 7), Some(Duration::from_secs(2)));
-        assert_eq!(patience(some("2000000"), some("8"), 7), None);
-        assert_eq!(patience(some("0"), None, 7), None);
-        assert_eq!(patience(None, None, 7), None);
+        assert_eq!(
+            watchdog_timeout(some("2000000"), some("7"), 7),
+            Some(Duration::from_secs(2))
+        );
+        assert_eq!(watchdog_timeout(some("2000000"), None, 7), Some(Duration::from_secs(2)));
+        assert_eq!(watchdog_timeout(some("2000000"), some("8"), 7), None);
+        assert_eq!(watchdog_timeout(some("0"), None, 7), None);
+        assert_eq!(watchdog_timeout(None, None, 7), None);
     }
 }

@@ -12,31 +12,31 @@ use tokio::time::Instant;
 
 use crate::node::NodeCore;
 use crate::peers::Purpose;
-use crate::peers::frame::{Reply, Request, Survey};
-use crate::raising::Raising;
+use crate::peers::frame::{MemberPoll, Reply, Request};
+use crate::raising::VersionUpgrade;
 use crate::waits::AbsentNodes;
 
-const ASK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The poll interval while the cluster version is below this build's maximum. A new cluster should reach the highest
 /// common version quickly, before a node can die and hold the version back.
-const ASK_EVERY_WHEN_HELD_BACK: Duration = Duration::from_millis(100);
-const ASK_TIMEOUT: Duration = Duration::from_millis(400);
-/// The time-out in network round trips, used if it exceeds `ASK_TIMEOUT`. Dialling, the handshake and the request take
+const UPGRADE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(400);
+/// The time-out in network round trips, used if it exceeds `POLL_TIMEOUT`. Dialling, the handshake and the request take
 /// one each.
-const ASK_ROUND_TRIPS: u32 = 6;
+const POLL_ROUND_TRIPS: u32 = 6;
 
 impl<S: StateStore> NodeCore<S> {
-    pub(crate) async fn ask_members(&self) -> Survey {
-        self.ask_members_within(self.ask_timeout()).await
+    pub(crate) async fn poll_members(&self) -> MemberPoll {
+        self.poll_members_within(self.poll_timeout()).await
     }
 
     /// Returns the time-out for a periodic request to a member.
-    pub(crate) fn ask_timeout(&self) -> Duration {
-        ASK_TIMEOUT.max(self.round_trips.expected() * ASK_ROUND_TRIPS)
+    pub(crate) fn poll_timeout(&self) -> Duration {
+        POLL_TIMEOUT.max(self.round_trips.expected() * POLL_ROUND_TRIPS)
     }
 
     /// Asks all members for their status concurrently, this node included.
-    pub(crate) async fn ask_members_within(&self, within: Duration) -> Survey {
+    pub(crate) async fn poll_members_within(&self, within: Duration) -> MemberPoll {
         let answers = self.book.members().into_keys().map(|id| async move {
             if id == self.book.id {
                 return (id, Some(self.status_answer()));
@@ -58,27 +58,27 @@ impl<S: StateStore> NodeCore<S> {
 }
 
 /// Polls the members as soon as this node becomes the leader, and then periodically while it leads.
-pub async fn survey_members<S: StateStore>(core: Arc<NodeCore<S>>) {
-    let mut raising = Raising::default();
+pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut raising = VersionUpgrade::default();
     let mut absent = AbsentNodes::default();
     let mut leadership = core.raft.server_metrics();
     loop {
         drop(leadership.borrow_and_update());
-        let mut pause = ASK_EVERY;
+        let mut pause = POLL_INTERVAL;
         if core.leads() {
-            let survey = core.ask_members().await;
+            let survey = core.poll_members().await;
             let voters = core.raft.voter_ids().collect();
-            core.disk.see_others(&voters, &survey);
-            raising.look(&core, &survey);
-            absent.look(&core, &survey);
+            core.disk.update_from_poll(&voters, &survey);
+            raising.on_poll(&core, &survey);
+            absent.on_poll(&core, &survey);
             if let Some(advice) = core.round_trips.advice() {
                 tracing::warn!("{advice}");
             }
             if core.applied.borrow().version < core.versions.max {
-                pause = ASK_EVERY_WHEN_HELD_BACK;
+                pause = UPGRADE_POLL_INTERVAL;
             }
         } else {
-            core.disk.forget_others();
+            core.disk.clear_poll();
             absent = AbsentNodes::default();
         }
         tokio::select! {

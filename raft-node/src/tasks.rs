@@ -10,11 +10,11 @@ use quorate_storage::FatalHook;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// The time-out for writing the last line to standard error. The process must exit even if the stream's reader hangs.
-const TOLD_WITHIN: Duration = Duration::from_secs(1);
+const LAST_LINE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Spawns a task whose panic stops the process. A node that kept running without the task would look healthy but could
 /// not answer correctly.
-pub fn spawn_vital(name: &'static str, on_fatal: FatalHook, task: impl Future<Output = ()> + Send + 'static) {
+pub fn spawn_critical(name: &'static str, on_fatal: FatalHook, task: impl Future<Output = ()> + Send + 'static) {
     let task = tokio::spawn(task);
     tokio::spawn(async move {
         match task.await {
@@ -64,8 +64,8 @@ pub fn wait_at_most(limit: Duration, work: impl FnOnce() + Send + 'static) {
 }
 
 /// Prints the process's last line to standard error. The line is lost if that stream is closed or is not being read.
-pub fn tell_last(line: String) {
-    wait_at_most(TOLD_WITHIN, move || {
+pub fn print_last_line(line: String) {
+    wait_at_most(LAST_LINE_TIMEOUT, move || {
         let _ = writeln!(io::stderr(), "{line}");
     });
 }

@@ -20,12 +20,12 @@ use crate::types::Payload;
 /// The time reserved before the deadline, so that the hashes that did arrive can be returned in time.
 const MARGIN: Duration = Duration::from_millis(200);
 /// The time-out for the leader's periodic comparison.
-const OWN_TIMEOUT: Duration = Duration::from_secs(60);
+const PERIODIC_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl<S: StateStore> NodeCore<S> {
     /// Writes a mark to the log, and asks every member for the hash of its state at that mark. Only the leader can do
     /// this.
-    pub(crate) async fn verify_here(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
+    pub(crate) async fn verify_as_leader(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
@@ -45,7 +45,7 @@ impl<S: StateStore> NodeCore<S> {
         let members: Vec<u64> = self.book.members().into_keys().collect();
         let hashes = join_all(members.iter().map(|id| self.hash_of(*id, index, until))).await;
         let revision = self
-            .hash_here(index, Instant::now())
+            .local_hash(index, Instant::now())
             .await
             .map_or(0, |own| own.revision);
         Ok(Verification {
@@ -57,7 +57,7 @@ impl<S: StateStore> NodeCore<S> {
 
     async fn hash_of(&self, id: u64, index: u64, until: Instant) -> Result<u128, String> {
         if id == self.book.id {
-            return self.hash_here(index, until).await.map(|own| own.hash);
+            return self.local_hash(index, until).await.map(|own| own.hash);
         }
         let within = until.saturating_duration_since(Instant::now());
         let timeout_ms = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
@@ -70,7 +70,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Returns this node's hash after entry `index`, waiting for that entry to be applied if necessary.
-    pub(crate) async fn hash_here(&self, index: u64, until: Instant) -> Result<StateHash, String> {
+    pub(crate) async fn local_hash(&self, index: u64, until: Instant) -> Result<StateHash, String> {
         match tokio::time::timeout_at(until, self.hashes.get(index)).await {
             Ok(result) => result,
             Err(_) => Err("the hash was not ready in time".to_owned()),
@@ -103,7 +103,7 @@ fn compare(hashes: impl Iterator<Item = (u64, Result<u128, String>)>) -> Vec<Nod
 }
 
 /// Compares all nodes periodically while this node leads, and reports differences in the log and the metrics.
-pub async fn verify_now_and_then<S: StateStore>(core: Arc<NodeCore<S>>, every: Duration, metrics: VerifyMetrics) {
+pub async fn verify_periodically<S: StateStore>(core: Arc<NodeCore<S>>, every: Duration, metrics: VerifyMetrics) {
     let mut ticks = tokio::time::interval_at(Instant::now() + every, every);
     loop {
         ticks.tick().await;
@@ -111,7 +111,7 @@ pub async fn verify_now_and_then<S: StateStore>(core: Arc<NodeCore<S>>, every: D
             metrics.forget();
             continue;
         }
-        match core.verify_here(Instant::now() + OWN_TIMEOUT).await {
+        match core.verify_as_leader(Instant::now() + PERIODIC_TIMEOUT).await {
             Ok(verification) => {
                 metrics.observe(verification.nodes.iter().map(|node| (node.id, node.differs)));
                 for node in verification.nodes.iter().filter(|node| node.differs) {

@@ -40,10 +40,10 @@ impl Supported {
 impl Unsupported {
     /// Formats the error for the build of another node.
     pub fn of_node(&self, id: u64) -> String {
-        self.said_of(&format!("the build of node {id}"))
+        self.describe(&format!("the build of node {id}"))
     }
 
-    fn said_of(&self, whose: &str) -> String {
+    fn describe(&self, whose: &str) -> String {
         let Self { version, build } = self;
         let age = if *version > build.max { "a newer" } else { "an older" };
         format!(
@@ -55,7 +55,7 @@ impl Unsupported {
 
 impl fmt::Display for Unsupported {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.said_of("this build"))
+        f.write_str(&self.describe("this build"))
     }
 }
 

@@ -16,15 +16,15 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::own_command::{OF_THE_NODE, own_command};
-use crate::peers::frame::Survey;
+use crate::own_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::peers::frame::MemberPoll;
 
 /// How long a node, which is polled twice a second, may be silent before it counts as gone. Including the time to
 /// notice and to propose, its waiters are dropped within two seconds, as the API's contract says. A node that was only
 /// slow tells its waiters that their wait has ended.
 const GONE_AFTER: Duration = Duration::from_secs(1);
 const DROP_TIMEOUT: Duration = Duration::from_secs(5);
-const RETRY_AFTER: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The leader's state for dropping the waiters of silent nodes.
 #[derive(Default)]
@@ -36,13 +36,13 @@ pub(crate) struct AbsentNodes {
 
 impl AbsentNodes {
     /// Processes a member poll, and starts dropping the waiters of a node that is gone.
-    pub(crate) fn look<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &Survey) {
+    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
         // If no majority answers this leader, then it is the leader that is cut off, not the others.
         if !core.holds_lease() {
             self.silent.clear();
             return;
         }
-        let homes = match core.homes() {
+        let homes = match core.nodes_with_waiters() {
             Ok(homes) => homes,
             Err(error) => return (core.on_fatal)(error.to_string()),
         };
@@ -54,14 +54,14 @@ impl AbsentNodes {
             // A node that has left the cluster will not return, so do not wait for it.
             if !busy && (since.elapsed() >= GONE_AFTER || !survey.contains_key(&node)) {
                 tracing::info!(node, "dropping the lock waiters of a node that is gone");
-                self.under_way = Some(tokio::spawn(drop_those_at(core.clone(), node)));
+                self.under_way = Some(tokio::spawn(drop_waiters_of_node(core.clone(), node)));
             }
         }
     }
 }
 
 /// Drops the waiters of this node's earlier runs. Runs once, after startup.
-pub async fn give_up_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>) {
+pub async fn drop_orphaned_waiters_at_start<S: StateStore>(core: Arc<NodeCore<S>>) {
     let (node, run) = (core.book.id, core.run);
     let mut applied = core.applied.clone();
     if applied
@@ -76,11 +76,11 @@ pub async fn give_up_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>) {
         if core.stopping.is_cancelled() {
             return;
         }
-        tokio::time::sleep(RETRY_AFTER).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
-    match core.homes() {
+    match core.nodes_with_waiters() {
         // These waiters may belong to this run or to an earlier one. Applying the command tells them apart.
-        Ok(homes) if homes.contains(&node) => drop_those_before(core, node, run).await,
+        Ok(homes) if homes.contains(&node) => drop_waiters_of_earlier_runs(core, node, run).await,
         Ok(_) => {}
         Err(error) => (core.on_fatal)(error.to_string()),
     }
@@ -88,8 +88,12 @@ pub async fn give_up_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>) {
 
 /// Drops all waiters of a silent node. The command is proposed only on this node, as the leader: it is never forwarded,
 /// and not retried after a failure. The next member poll decides again, because the node may be back by then.
-async fn drop_those_at<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) {
-    let command = own_command(Command::DropWaiters(DropWaiters { node, except: None }), OF_THE_NODE).encode();
+async fn drop_waiters_of_node<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) {
+    let command = internal_command(
+        Command::DropWaiters(DropWaiters { node, except: None }),
+        INTERNAL_REQUEST_ID,
+    )
+    .encode();
     loop {
         let deadline = Instant::now() + DROP_TIMEOUT;
         match core.proposer.propose(command.clone().into(), deadline).await {
@@ -105,9 +109,9 @@ async fn drop_those_at<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) {
 
 /// Drops the waiters of this node's earlier runs. The command may be forwarded to the leader and is retried until it is
 /// applied. That is safe, because it never affects the waiters of this run.
-async fn drop_those_before<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run: RunId) {
+async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run: RunId) {
     let except = Some(run);
-    let command = own_command(Command::DropWaiters(DropWaiters { node, except }), OF_THE_NODE).encode();
+    let command = internal_command(Command::DropWaiters(DropWaiters { node, except }), INTERNAL_REQUEST_ID).encode();
     loop {
         let options = WriteOptions {
             deadline: Instant::now().into_std() + DROP_TIMEOUT,
@@ -122,14 +126,14 @@ async fn drop_those_before<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run
             Err(ReplicaError::ShuttingDown) => return,
             Err(error) => {
                 tracing::warn!(%error, "failed to drop the lock waiters of an earlier run, trying again");
-                tokio::time::sleep(RETRY_AFTER).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         }
     }
 }
 
 impl<S: StateStore> NodeCore<S> {
-    fn homes(&self) -> Result<Vec<u64>, Fatal> {
-        self.state.read(|view| locks::homes(&view, SpaceId::MAIN))
+    fn nodes_with_waiters(&self) -> Result<Vec<u64>, Fatal> {
+        self.state.read(|view| locks::nodes_with_waiters(&view, SpaceId::MAIN))
     }
 }

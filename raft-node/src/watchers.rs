@@ -19,7 +19,7 @@ struct Topics {
     /// An ordered map, so that watchers are woken in a deterministic order.
     senders: BTreeMap<Topic, watch::Sender<u64>>,
     /// The number of topics left after the last sweep.
-    kept: usize,
+    len_after_sweep: usize,
 }
 
 /// The table is swept only if it has more topics than this.
@@ -28,9 +28,9 @@ const SWEEP_ABOVE: usize = 64;
 impl Watchers {
     pub fn watch(&self, topic: Topic) -> watch::Receiver<u64> {
         let mut topics = self.topics.lock().expect("no panic while the lock is held");
-        if topics.senders.len() > SWEEP_ABOVE.max(2 * topics.kept) {
+        if topics.senders.len() > SWEEP_ABOVE.max(2 * topics.len_after_sweep) {
             topics.senders.retain(|_, sender| sender.receiver_count() > 0);
-            topics.kept = topics.senders.len();
+            topics.len_after_sweep = topics.senders.len();
         }
         topics
             .senders

@@ -15,35 +15,35 @@ use crate::peers::frame::{Blob, Purpose, Request};
 /// The maximum number of messages that wait to be sent. Beyond it, new ones are dropped.
 const QUEUE_MAX: usize = 1024;
 /// The maximum number of received messages that wait for a subscriber. A slower subscriber misses the oldest.
-const HEARD_MAX: usize = 4096;
+const RECEIVED_MAX: usize = 4096;
 /// The maximum number of messages in one batch.
-const PACK_MAX: usize = 256;
+const BATCH_MAX: usize = 256;
 /// How long to wait after the first message, so that more can join its batch.
-const GATHER: Duration = Duration::from_millis(50);
+const BATCH_DELAY: Duration = Duration::from_millis(50);
 /// The maximum number of unanswered batches to one node. Beyond it, that node misses new batches.
 const IN_FLIGHT_MAX: usize = 4;
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The first cluster version in which all nodes understand gossip.
-const SINCE: u32 = 4;
+const CLUSTER_VERSION_MIN: u32 = 4;
 
-pub struct Whispers {
+pub struct Gossip {
     queue: mpsc::Sender<Bytes>,
     waiting: Mutex<Option<mpsc::Receiver<Bytes>>>,
-    heard: broadcast::Sender<Bytes>,
+    received: broadcast::Sender<Bytes>,
 }
 
-impl Default for Whispers {
+impl Default for Gossip {
     fn default() -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_MAX);
         Self {
             queue,
             waiting: Mutex::new(Some(waiting)),
-            heard: broadcast::channel(HEARD_MAX).0,
+            received: broadcast::channel(RECEIVED_MAX).0,
         }
     }
 }
 
-impl Whispers {
+impl Gossip {
     pub fn tell(&self, news: Bytes) {
         let _ = self.queue.try_send(news);
     }
@@ -52,17 +52,17 @@ impl Whispers {
     pub fn hear(&self, news: Vec<Blob>) {
         for Blob(news) in news {
             // Sending fails if there is no subscriber yet.
-            let _ = self.heard.send(news);
+            let _ = self.received.send(news);
         }
     }
 
     pub fn subscribe(&self) -> broadcast::Receiver<Bytes> {
-        self.heard.subscribe()
+        self.received.subscribe()
     }
 }
 
 /// Sends the queued gossip to all other members in batches, for as long as the node runs.
-pub(crate) async fn tell_the_others<S: StateStore>(core: Arc<NodeCore<S>>) {
+pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
     let waiting = core
         .whispers
         .waiting
@@ -72,10 +72,10 @@ pub(crate) async fn tell_the_others<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut waiting = waiting.expect("this task is started only once");
     let mut places: BTreeMap<u64, Arc<Semaphore>> = BTreeMap::new();
     while let Some(first) = waiting.recv().await {
-        tokio::time::sleep(GATHER).await;
-        let rest = std::iter::from_fn(|| waiting.try_recv().ok()).take(PACK_MAX - 1);
+        tokio::time::sleep(BATCH_DELAY).await;
+        let rest = std::iter::from_fn(|| waiting.try_recv().ok()).take(BATCH_MAX - 1);
         let news: Vec<Bytes> = std::iter::once(first).chain(rest).collect();
-        if core.applied.borrow().version < SINCE {
+        if core.applied.borrow().version < CLUSTER_VERSION_MIN {
             continue;
         }
         for to in core.book.members().into_keys().filter(|id| *id != core.book.id) {

@@ -13,7 +13,7 @@ use crate::node_dir::NodeDir;
 ///
 /// The state may lack entries that the log still has, and may even be missing entirely. Those entries are applied
 /// again.
-pub fn check_agreement(
+pub fn check_consistency(
     dir: &NodeDir,
     log: &LogState,
     applied: Option<LogId>,
@@ -77,12 +77,12 @@ mod tests {
                 committed: true,
             }),
         };
-        let checked = check_agreement(&dir, &log, applied.map(id), installed.map(id));
+        let checked = check_consistency(&dir, &log, applied.map(id), installed.map(id));
         checked.map_or_else(|error| error.to_string(), |()| String::new())
     }
 
     #[test]
-    fn what_a_healthy_node_leaves_behind_agrees() {
+    fn the_stores_of_a_healthy_node_are_consistent() {
         assert_eq!(said(None, None, None, None), "");
         assert_eq!(said(None, Some(9), Some(9), None), "");
         assert_eq!(
@@ -90,7 +90,11 @@ mod tests {
             "",
             "the state has lost its unsynced tail"
         );
-        assert_eq!(said(None, Some(9), None, None), "", "the state is lost, the log is whole");
+        assert_eq!(
+            said(None, Some(9), None, None),
+            "",
+            "the state is lost, the log is whole"
+        );
         assert_eq!(
             said(Some(3), Some(5), Some(9), Some(9)),
             "",

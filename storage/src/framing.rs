@@ -25,7 +25,7 @@ const BLOCK_BYTES: usize = 32 << 10;
 /// The size of a frame header: checksum (4 bytes), length (2), kind (1).
 const HEADER_BYTES: usize = 7;
 /// The offset of the kind in the header. The checksum covers the kind and the rest of the frame.
-const KIND_AT: usize = 6;
+const KIND_OFFSET: usize = 6;
 
 /// Fails if a file in the RocksDB directory `dir` would make RocksDB loop forever. A missing directory, or one without
 /// such files, is not an error.
@@ -42,7 +42,7 @@ pub(crate) fn check(dir: &Path) -> Result<(), OpenError> {
             continue;
         }
         let found = File::open(&path)
-            .and_then(second_use)
+            .and_then(find_recycled_frame)
             .map_err(|error| OpenError::io(format!("read {}", path.display()), error))?;
         if let Some((at, kind)) = found {
             return Err(OpenError::corrupt(
@@ -63,7 +63,7 @@ fn has_frames(path: &Path) -> bool {
 ///
 /// Reads only as far as RocksDB does. A header of zeros ends its block (a power loss may leave whole pages of zeros).
 /// Any other defective frame ends the file for RocksDB, and the bytes after it could look like a frame by chance.
-fn second_use(mut file: impl Read) -> io::Result<Option<(usize, u8)>> {
+fn find_recycled_frame(mut file: impl Read) -> io::Result<Option<(usize, u8)>> {
     let mut block = Vec::with_capacity(BLOCK_BYTES);
     for begin in (0..).step_by(BLOCK_BYTES) {
         block.clear();
@@ -73,7 +73,7 @@ fn second_use(mut file: impl Read) -> io::Result<Option<(usize, u8)>> {
         let mut at = 0;
         while let Some(header) = block.get(at..at + HEADER_BYTES) {
             let (length, kind) = (u16::from_le_bytes([header[4], header[5]]), header[6]);
-            if is_of_second_use(kind) {
+            if is_recycled_kind(kind) {
                 return Ok(Some((begin + at, kind)));
             }
             if (length, kind) == (0, 0) {
@@ -81,7 +81,7 @@ fn second_use(mut file: impl Read) -> io::Result<Option<(usize, u8)>> {
             }
             let end = at + HEADER_BYTES + usize::from(length);
             let sum = u32::from_le_bytes([header[0], header[1], header[2], header[3]]);
-            match block.get(at + KIND_AT..end) {
+            match block.get(at + KIND_OFFSET..end) {
                 Some(summed) if masked(crc32c::crc32c(summed)) == sum => at = end,
                 _ => return Ok(None),
             }
@@ -97,7 +97,7 @@ fn masked(sum: u32) -> u32 {
 
 /// Returns whether `kind` occurs only in recycled files: full, first, middle and last fragments (5 to 8), the timestamp
 /// size (11), and information about the preceding log (131).
-fn is_of_second_use(kind: u8) -> bool {
+fn is_recycled_kind(kind: u8) -> bool {
     matches!(kind, 5..=8 | 11 | 131)
 }
 
@@ -111,26 +111,30 @@ mod tests {
         let mut frame = vec![5; HEADER_BYTES + length];
         frame[4..6].copy_from_slice(&u16::try_from(length).unwrap().to_le_bytes());
         frame[6] = kind;
-        let sum = masked(crc32c::crc32c(&frame[KIND_AT..]));
+        let sum = masked(crc32c::crc32c(&frame[KIND_OFFSET..]));
         frame[..4].copy_from_slice(&sum.to_le_bytes());
         frame
     }
 
     #[test]
-    fn frames_of_a_second_use_are_found_in_every_block() {
+    fn recycled_frames_are_found_in_every_block() {
         // Ends 3 bytes before the end of the block, which leaves no space for another header.
         let first = [frame(1, 100), frame(2, BLOCK_BYTES - 2 * HEADER_BYTES - 103)].concat();
         assert_eq!(first.len(), BLOCK_BYTES - 3);
         let bytes = [first, vec![5; 3], frame(4, 9), frame(1, 0)].concat();
-        assert_eq!(second_use(&bytes[..]).unwrap(), None);
+        assert_eq!(find_recycled_frame(&bytes[..]).unwrap(), None);
         for at in [0, 107, BLOCK_BYTES, BLOCK_BYTES + 16] {
             for kind in [5, 6, 7, 8, 11, 131] {
                 let mut bytes = bytes.clone();
                 bytes[at + 6] = kind;
-                assert_eq!(second_use(&bytes[..]).unwrap(), Some((at, kind)));
+                assert_eq!(find_recycled_frame(&bytes[..]).unwrap(), Some((at, kind)));
             }
         }
-        assert_eq!(second_use(&bytes[..BLOCK_BYTES + 6]).unwrap(), None, "a torn header");
+        assert_eq!(
+            find_recycled_frame(&bytes[..BLOCK_BYTES + 6]).unwrap(),
+            None,
+            "a torn header"
+        );
     }
 
     /// The remains of unsynced writes after a power loss are left to RocksDB, whatever they look like.
@@ -139,16 +143,19 @@ mod tests {
         let whole = frame(1, 200);
         for cut in 0..whole.len() {
             let torn = [frame(1, 10), whole[..cut].to_vec(), vec![0; 100], vec![5; 300]].concat();
-            let found = second_use(&torn[..]).unwrap();
+            let found = find_recycled_frame(&torn[..]).unwrap();
             assert_eq!(found, None, "cut after {cut} bytes");
         }
         let page_of_zeros = [vec![0; BLOCK_BYTES], frame(1, 10), frame(5, 10)].concat();
-        assert_eq!(second_use(&page_of_zeros[..]).unwrap(), Some((BLOCK_BYTES + 17, 5)));
+        assert_eq!(
+            find_recycled_frame(&page_of_zeros[..]).unwrap(),
+            Some((BLOCK_BYTES + 17, 5))
+        );
     }
 
     /// All files that RocksDB writes pass the check, with records of any length and after reopening.
     #[test]
-    fn healthy_files_have_none() {
+    fn healthy_files_have_no_recycled_frames() {
         let dir = tempfile::tempdir().unwrap();
         check(&dir.path().join("missing")).unwrap();
         let mut options = Options::default();

@@ -11,7 +11,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod agreement;
-mod aside;
+mod blocking;
 mod error;
 pub mod files;
 mod framing;
@@ -24,8 +24,8 @@ mod tests;
 pub mod transfer;
 mod uneven;
 
-pub use agreement::check_agreement;
-pub use aside::{aside, aside_if};
+pub use agreement::check_consistency;
+pub use blocking::{block_in_place, block_in_place_if};
 pub use error::{FatalHook, OpenError};
 
 /// Checks that no dependency has planted bugs enabled unless this crate's `testing` feature is on. With them enabled,

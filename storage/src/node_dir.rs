@@ -24,8 +24,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard};
 
-pub use self::seed::{DirAtRest, SeedDir};
-use self::seed::{NOBODY, Seed};
+use self::seed::{NO_OWNER, Seed};
+pub use self::seed::{OfflineDir, SeedDir};
 use crate::error::OpenError;
 use crate::small_file;
 
@@ -76,7 +76,7 @@ impl NodeDir {
                 });
             }
             // The first node that starts with a seed becomes its owner.
-            Some(identity) if identity.node_id == NOBODY => {
+            Some(identity) if identity.node_id == NO_OWNER => {
                 let taken = Identity { node_id, ..identity };
                 save_identity(dir, &taken).map_err(during("write the identity of"))?;
                 taken
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_leaves_its_first_version_for_good() {
+    fn the_version_upgrade_is_permanent() {
         let dir = tempfile::tempdir().unwrap();
         let opened = NodeDir::open(dir.path(), 1).unwrap();
         let before = opened.identity();

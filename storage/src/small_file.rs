@@ -24,7 +24,7 @@ pub(crate) fn replace(path: &Path, lines: &[(&str, String)]) -> io::Result<()> {
         text.push('\n');
     }
     let text = format!("{text}crc32 {:08x}\n", crc32fast::hash(text.as_bytes()));
-    let beside = beside(path);
+    let beside = temp_path(path);
     let mut file = File::create(&beside)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
@@ -35,7 +35,7 @@ pub(crate) fn replace(path: &Path, lines: &[(&str, String)]) -> io::Result<()> {
 /// Reads the lines of `path`, and deletes the temporary file of an interrupted [`replace`]. Returns `None` if the file
 /// does not exist. Fails with `InvalidData` if it is damaged.
 pub(crate) fn load(path: &Path) -> io::Result<Option<Lines>> {
-    match fs::remove_file(beside(path)) {
+    match fs::remove_file(temp_path(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
@@ -68,7 +68,7 @@ fn parse(bytes: &[u8]) -> Result<Lines, String> {
         .collect()
 }
 
-fn beside(path: &Path) -> PathBuf {
+fn temp_path(path: &Path) -> PathBuf {
     with_suffix(path, ".new")
 }
 
@@ -140,7 +140,7 @@ pub(crate) fn remove_tree(dir: &Path) -> io::Result<()> {
 
 /// Returns whether files in `dir` support direct IO, which bypasses the page cache. Some in-memory and network file
 /// systems do not.
-pub(crate) fn takes_direct_io(dir: &Path) -> bool {
+pub(crate) fn supports_direct_io(dir: &Path) -> bool {
     // `O_TMPFILE` creates an unnamed file, so nothing is left behind.
     let flags = OFlag::O_TMPFILE | OFlag::O_DIRECT;
     File::options().write(true).custom_flags(flags.bits()).open(dir).is_ok()
@@ -153,12 +153,12 @@ mod tests {
     /// The result for an existing directory depends on the file system, so it is not checked. A wrong `true` would keep
     /// RocksDB from opening the log.
     #[test]
-    fn what_is_no_directory_takes_no_direct_io() {
+    fn only_a_directory_supports_direct_io() {
         let dir = tempfile::tempdir().unwrap();
-        assert!(!takes_direct_io(&dir.path().join("missing")));
+        assert!(!supports_direct_io(&dir.path().join("missing")));
         fs::write(dir.path().join("file"), "").unwrap();
-        assert!(!takes_direct_io(&dir.path().join("file")));
-        takes_direct_io(dir.path());
+        assert!(!supports_direct_io(&dir.path().join("file")));
+        supports_direct_io(dir.path());
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "it leaves nothing behind");
     }
 
@@ -183,9 +183,9 @@ mod tests {
         let path = dir.path().join("F");
         assert_eq!(load(&path).unwrap(), None);
         replace(&path, &[("version", "1".into())]).unwrap();
-        fs::write(beside(&path), "half of a ne").unwrap();
+        fs::write(temp_path(&path), "half of a ne").unwrap();
         assert_eq!(load(&path).unwrap().unwrap()["version"], "1");
-        assert!(!beside(&path).exists());
+        assert!(!temp_path(&path).exists());
     }
 
     /// Uses dangling symlinks, which cannot be opened, to detect which files are synced.

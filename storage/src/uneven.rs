@@ -4,7 +4,7 @@
 use rand::{Rng, RngExt};
 
 /// Returns `bytes` reduced at random by up to a quarter.
-pub(crate) fn uneven(bytes: usize, dice: &mut impl Rng) -> usize {
+pub(crate) fn jittered(bytes: usize, dice: &mut impl Rng) -> usize {
     dice.random_range(bytes - bytes / 4..=bytes)
 }
 
@@ -15,12 +15,12 @@ mod tests {
     #[test]
     fn memtables_are_uneven_and_never_larger_than_asked_for() {
         let mut dice = rand::rng();
-        let drawn: Vec<usize> = (0..1000).map(|_| uneven(28 << 20, &mut dice)).collect();
+        let drawn: Vec<usize> = (0..1000).map(|_| jittered(28 << 20, &mut dice)).collect();
         assert!(
             drawn.iter().all(|bytes| (21 << 20..=28 << 20).contains(bytes)),
             "{drawn:?}"
         );
         assert!(drawn.iter().any(|bytes| *bytes != drawn[0]));
-        assert_eq!(uneven(0, &mut dice), 0);
+        assert_eq!(jittered(0, &mut dice), 0);
     }
 }

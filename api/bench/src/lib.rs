@@ -32,5 +32,5 @@ pub use plan::{Load, Plan};
 pub use read_back::ReadBack;
 pub use report::Report;
 pub use run::run;
-pub use target::{Call, Done, Fault, Target, Unheld};
+pub use target::{Call, Done, Fault, Target, VerifyError};
 pub use times::{Percentiles, Times};

@@ -66,7 +66,10 @@ impl Plan {
             "the duration must be from 1 ms to a day, and the warm-up at most a day"
         );
         ensure!(!self.answer_within.is_zero(), "the request time-out must not be zero");
-        ensure!(self.sample <= SAMPLE_MAX, "the sample size must be at most {SAMPLE_MAX}");
+        ensure!(
+            self.sample <= SAMPLE_MAX,
+            "the sample size must be at most {SAMPLE_MAX}"
+        );
         Ok(())
     }
 }

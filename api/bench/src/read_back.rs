@@ -3,8 +3,8 @@
 use futures::StreamExt;
 use serde::{Deserialize, Serialize};
 
-use crate::tally::WRONG_TOLD_MAX;
-use crate::target::{Target, Unheld};
+use crate::tally::WRONG_DETAILS_MAX;
+use crate::target::{Target, VerifyError};
 
 /// The number of concurrent checks. They run after the load and are not measured.
 const AT_ONCE: usize = 16;
@@ -39,12 +39,12 @@ impl ReadBack {
     pub fn add_lies(&mut self, count: u64, told: Vec<String>) {
         self.lies += count;
         for what in told {
-            self.tell(what);
+            self.add_detail(what);
         }
     }
 
-    fn tell(&mut self, what: String) {
-        if self.told.len() < WRONG_TOLD_MAX {
+    fn add_detail(&mut self, what: String) {
+        if self.told.len() < WRONG_DETAILS_MAX {
             self.told.push(what);
         }
     }
@@ -59,13 +59,13 @@ pub(crate) async fn read_back<T: Target>(target: &T, receipts: &[T::Receipt]) ->
         found.asked += 1;
         match answer {
             Ok(()) => found.held += 1,
-            Err(Unheld::Lie(what)) => {
+            Err(VerifyError::Lie(what)) => {
                 found.lies += 1;
-                found.tell(what);
+                found.add_detail(what);
             }
-            Err(Unheld::Unread(what)) => {
+            Err(VerifyError::Unread(what)) => {
                 found.unread += 1;
-                found.tell(format!("could not be read back: {what}"));
+                found.add_detail(format!("could not be read back: {what}"));
             }
         }
     }

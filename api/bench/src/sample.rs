@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn few_are_kept_all_and_none_are_kept_of_no_size() {
+    fn a_small_input_is_kept_whole_and_size_zero_keeps_nothing() {
         let mut sample = Sample::new(3);
         (0..2).for_each(|number| sample.offer(number));
         assert_eq!(sample.into_kept(), [0, 1]);

@@ -13,7 +13,7 @@ use crate::times::Times;
 /// The maximum number of distinct error codes. Further codes count as `other`, so a server cannot exhaust memory.
 const CODES_MAX: usize = 100;
 /// The maximum number of wrong responses that are described. All of them are counted.
-pub(crate) const WRONG_TOLD_MAX: usize = 10;
+pub(crate) const WRONG_DETAILS_MAX: usize = 10;
 /// The error code for a wrong response.
 pub(crate) const WRONG: &str = "wrong_answer";
 /// The error code for an operation that timed out.
@@ -89,7 +89,7 @@ impl<R> Tally<R> {
             Err(Fault::Code(_)) => {}
             Err(Fault::Wrong(what)) => {
                 self.wrong_count += 1;
-                if self.wrong.len() < WRONG_TOLD_MAX {
+                if self.wrong.len() < WRONG_DETAILS_MAX {
                     self.wrong.push(what);
                 }
                 if counts {

@@ -17,7 +17,7 @@ pub trait Target: Send + Sync + 'static {
     fn perform(&self, call: Call) -> impl Future<Output = Result<Done<Self::Receipt>, Fault>> + Send;
 
     /// Checks that an acknowledged operation really took effect.
-    fn read_back(&self, receipt: &Self::Receipt) -> impl Future<Output = Result<(), Unheld>> + Send;
+    fn read_back(&self, receipt: &Self::Receipt) -> impl Future<Output = Result<(), VerifyError>> + Send;
 }
 
 /// The identity of one operation in a run.
@@ -71,7 +71,7 @@ impl Fault {
 
 /// The reason why reading back a receipt failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Unheld {
+pub enum VerifyError {
     /// The acknowledged data is missing or different.
     Lie(String),
     /// The data could not be read.

@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::plan::{Load, Plan};
-use crate::target::{Call, Done, Fault, Target, Unheld};
+use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 /// A target that responds by calling `answer`. Its receipts are the operation numbers.
 pub(crate) struct Fake<F> {
     pub(crate) answer: F,
     /// The operations that are acknowledged but fail the read-back.
-    pub(crate) lies: BTreeSet<u64>,
+    pub(crate) missing: BTreeSet<u64>,
 }
 
 impl<F> Fake<F> {
     pub(crate) fn new(answer: F) -> Self {
         Self {
             answer,
-            lies: BTreeSet::new(),
+            missing: BTreeSet::new(),
         }
     }
 }
@@ -38,9 +38,9 @@ where
         Ok(Done::one(Some(call.number)))
     }
 
-    async fn read_back(&self, receipt: &u64) -> Result<(), Unheld> {
-        match self.lies.contains(receipt) {
-            true => Err(Unheld::Lie(format!("{receipt} is not there"))),
+    async fn read_back(&self, receipt: &u64) -> Result<(), VerifyError> {
+        match self.missing.contains(receipt) {
+            true => Err(VerifyError::Lie(format!("{receipt} is not there"))),
             false => Ok(()),
         }
     }

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_and_too_much_are_figures_too() {
+    fn empty_and_out_of_range_times_are_handled() {
         assert_eq!(Times::default().percentiles(), Percentiles::default());
         let mut times = Times::default();
         times.record(Duration::ZERO);

@@ -18,7 +18,7 @@ use crate::error::Error;
 use crate::route::{Choice, Hints, backoff};
 use crate::tls;
 use crate::wire::{Cluster, Problem};
-use ending::{LastWords, give_up, settle};
+use ending::{LastFailures, error_after_refusal, give_up};
 pub(crate) use limits::Limits;
 pub(crate) use request::Request;
 
@@ -47,7 +47,7 @@ struct Probes {
 }
 
 /// Probes for a request that waits, which a node without a leader cannot serve. They tolerate a normal failover.
-const WHILE_IT_WAITS: Probes = Probes {
+const READINESS_PROBES: Probes = Probes {
     path: "/readyz",
     pause: Duration::from_secs(2),
     time: Duration::from_secs(2),
@@ -56,7 +56,7 @@ const WHILE_IT_WAITS: Probes = Probes {
 };
 /// Probes for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader still
 /// responds to these. A paused process does not, and another node becomes leader after a second.
-const WHILE_IT_WORKS: Probes = Probes {
+const LIVENESS_PROBES: Probes = Probes {
     path: "/livez",
     pause: Duration::from_millis(300),
     time: Duration::from_millis(300),
@@ -69,7 +69,7 @@ const REQUEST_TIMEOUT_MS: HeaderName = HeaderName::from_static("request-timeout-
 
 /// How much of a response an attempt reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Take {
+enum ReadMode {
     Whole,
     /// Only the headers: the caller reads the stream.
     Headers,
@@ -77,7 +77,7 @@ enum Take {
 
 /// A successful response whose body may not have been read yet.
 #[derive(Debug)]
-pub(crate) struct Opened {
+pub(crate) struct OpenResponse {
     pub(crate) response: reqwest::Response,
     /// The node's index, for [`crate::route::Route::failed`].
     pub(crate) node: usize,
@@ -86,14 +86,14 @@ pub(crate) struct Opened {
 
 /// The result of one attempt.
 enum Verdict {
-    Done(Box<Opened>),
+    Done(Box<OpenResponse>),
     /// An error that no retry would change.
     Final(Error),
-    Again(Again),
+    Retry(Retry),
 }
 
 /// The reason why another attempt is needed.
-struct Again {
+struct Retry {
     detail: String,
     problem: Option<Box<Problem>>,
     retry_after: Option<Duration>,
@@ -108,38 +108,38 @@ struct Again {
 }
 
 /// The minimum time that must be left to start an attempt.
-const ATTEMPT_LEAST: Duration = Duration::from_millis(20);
+const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(20);
 
 impl Client {
     /// Performs the request and returns the whole response body.
     pub(crate) async fn execute(&self, request: &Request) -> Result<Bytes, Error> {
-        Ok(self.perform_within_limits(request, Take::Whole).await?.body)
+        Ok(self.perform_within_limits(request, ReadMode::Whole).await?.body)
     }
 
     /// Like `execute`, but also returns the URL of the node that responded.
     pub(crate) async fn execute_with_node(&self, request: &Request) -> Result<(String, Bytes), Error> {
-        let opened = self.perform_within_limits(request, Take::Whole).await?;
+        let opened = self.perform_within_limits(request, ReadMode::Whole).await?;
         Ok((opened.response.url().origin().ascii_serialization(), opened.body))
     }
 
     /// Retries the request until a node sends the headers of a successful response. The caller reads the body.
-    pub(crate) async fn open(&self, request: &Request) -> Result<Opened, Error> {
-        self.perform_within_limits(request, Take::Headers).await
+    pub(crate) async fn open(&self, request: &Request) -> Result<OpenResponse, Error> {
+        self.perform_within_limits(request, ReadMode::Headers).await
     }
 
-    async fn perform(&self, request: &Request, take: Take) -> Result<Opened, Error> {
+    async fn perform(&self, request: &Request, take: ReadMode) -> Result<OpenResponse, Error> {
         let begun = Instant::now();
         let mut deadline = self.limits.end(begun + self.options.deadline + request.wait);
         let within = deadline.saturating_duration_since(begun);
         let mut full_since = None;
         let mut uncertain = false;
         let mut throttles = 0;
-        let mut words = LastWords::default();
+        let mut words = LastFailures::default();
         loop {
             let now = Instant::now();
             let choice = self.shared.route().choose(request.is_write(), now);
             // Give up early. An attempt would be cut off by the deadline, which makes a write's outcome unknown.
-            if now + choice.wait + ATTEMPT_LEAST.min(within / 10) >= deadline {
+            if now + choice.wait + ATTEMPT_TIME_MIN.min(within / 10) >= deadline {
                 return Err(give_up(request, words, uncertain, within));
             }
             if !choice.wait.is_zero() {
@@ -157,13 +157,13 @@ impl Client {
                 }
                 Verdict::Final(error) => {
                     self.shared.route().served(choice.index, request.is_write());
-                    return Err(settle(request, error, uncertain));
+                    return Err(error_after_refusal(request, error, uncertain));
                 }
-                Verdict::Again(again) => again,
+                Verdict::Retry(again) => again,
             };
             if let Some(upload) = &request.upload {
-                deadline = self.limits.end(deadline + upload.free_time(now));
-                again.uncertain &= upload.was_whole();
+                deadline = self.limits.end(deadline + upload.deadline_extension(now));
+                again.uncertain &= upload.was_fully_sent();
             }
             again.detail = format!("{}: {}", choice.url, again.detail);
             again.cut_short &= budget < usual;
@@ -173,7 +173,7 @@ impl Client {
             let now = Instant::now();
             let (throttled, retry_after) = (again.throttled, again.retry_after);
             let is_full = again.problem.as_ref().is_some_and(|problem| problem.status == 507);
-            words.hear(choice.index, again);
+            words.record(choice.index, again);
             if uncertain && !request.is_repeatable() {
                 self.shared.route().failed(choice.index, now, retry_after, jitter);
                 return Err(give_up(request, words, uncertain, now - begun));
@@ -207,7 +207,7 @@ impl Client {
         choice: &Choice,
         budget: Duration,
         deadline: Instant,
-        take: Take,
+        take: ReadMode,
         uncertain: bool,
     ) -> Verdict {
         let (node, url) = (choice.index, &choice.url);
@@ -237,7 +237,7 @@ impl Client {
         if let Some(uploading) = &request.upload {
             let body = match Box::pin(uploading.body()).await {
                 Ok(body) => body,
-                Err(error) if uncertain => return Verdict::Again(Again::lost(error.to_string(), true)),
+                Err(error) if uncertain => return Verdict::Retry(Retry::no_response(error.to_string(), true)),
                 Err(error) => return Verdict::Final(error),
             };
             builder = builder.header(CONTENT_LENGTH, uploading.upload.bytes()).body(body);
@@ -248,31 +248,31 @@ impl Client {
                 Ok(response) => response,
                 // If the connection was never established, the request cannot have been applied.
                 Err(error) => {
-                    return Verdict::Again(Again {
+                    return Verdict::Retry(Retry {
                         untrusted: tls::is_untrusted(&error),
-                        ..Again::lost(cause(&error), !error.is_connect())
+                        ..Retry::no_response(cause(&error), !error.is_connect())
                     });
                 }
             };
-            if self.shared.route().hear(node, hints(response.headers())) {
-                self.learn_later(url);
+            if self.shared.route().record_hints(node, hints(response.headers())) {
+                self.discover_nodes_in_background(url);
             }
-            if response.status().is_success() && take == Take::Headers {
-                return Verdict::Done(Box::new(Opened {
+            if response.status().is_success() && take == ReadMode::Headers {
+                return Verdict::Done(Box::new(OpenResponse {
                     response,
                     node,
                     body: Bytes::new(),
                 }));
             }
             match read_body(&mut response, &received).await {
-                Ok(body) => judge(request, response, node, body, uncertain),
-                Err(detail) => Verdict::Again(Again::lost(detail, true)),
+                Ok(body) => classify_response(request, response, node, body, uncertain),
+                Err(detail) => Verdict::Retry(Retry::no_response(detail, true)),
             }
         };
         // An upload may saturate the link, so that probes with a short time-out would fail.
         let probes = match request.wait.is_zero() && request.upload.is_none() {
-            true => &WHILE_IT_WORKS,
-            false => &WHILE_IT_WAITS,
+            true => &LIVENESS_PROBES,
+            false => &READINESS_PROBES,
         };
         let received_bytes = || received.load(Ordering::Relaxed);
         let overdue = async {
@@ -287,7 +287,7 @@ impl Client {
         let unable = async {
             loop {
                 let before = received_bytes();
-                let detail = self.unable(url, probes).await;
+                let detail = self.probe_until_failure(url, probes).await;
                 if received_bytes() == before {
                     return detail;
                 }
@@ -296,25 +296,25 @@ impl Client {
         tokio::select! {
             biased;
             verdict = exchange => verdict,
-            () = overdue => Verdict::Again(Again {
+            () = overdue => Verdict::Retry(Retry {
                 cut_short: true,
-                ..Again::lost(format!("no response within {} ms", budget.as_millis()), true)
+                ..Retry::no_response(format!("no response within {} ms", budget.as_millis()), true)
             }),
-            detail = unable => Verdict::Again(Again::lost(detail, true)),
+            detail = unable => Verdict::Retry(Retry::no_response(detail, true)),
         }
     }
 
     /// Probes a node, and returns the reason once the probes keep failing. This detects a dead machine or paused
     /// process, neither of which closes its connections. The request is then retried at another node with the same key.
-    async fn unable(&self, url: &str, probes: &Probes) -> String {
+    async fn probe_until_failure(&self, url: &str, probes: &Probes) -> String {
         let time = probes.time.max(self.probe_time_min);
         let asks = self.with_times(time, time);
         let mut failures = 0;
         loop {
             tokio::time::sleep(probes.pause).await;
-            match asks.once(url, &Request::read(probes.path.to_owned())).await {
+            match asks.request_once(url, &Request::read(probes.path.to_owned())).await {
                 Ok(_) => failures = 0,
-                Err(error) if probes.any_answer && is_answer(&error) => failures = 0,
+                Err(error) if probes.any_answer && has_response(&error) => failures = 0,
                 Err(_) if failures + 1 < probes.failed_max => failures += 1,
                 Err(error) => return format!("{} failed while the request was pending: {error}", probes.path),
             }
@@ -322,8 +322,8 @@ impl Client {
     }
 
     /// Fetches the cluster's node URLs in the background. Meanwhile, calls are forwarded by followers.
-    pub(crate) fn learn_later(&self, url: &str) {
-        if !self.shared.may_learn(Instant::now()) {
+    pub(crate) fn discover_nodes_in_background(&self, url: &str) {
+        if !self.shared.is_discovery_due(Instant::now()) {
             return;
         }
         let (client, url) = (self.clone(), url.to_owned());
@@ -338,12 +338,12 @@ impl Client {
     /// Returns the cluster as seen by the node at `url`, one of [`Client::endpoints`]. The request is not retried, and
     /// does not update this client's list of nodes.
     pub async fn cluster_at(&self, url: &str) -> Result<Cluster, Error> {
-        let body = self.once(url, &Request::read("/v1/cluster".to_owned())).await?;
+        let body = self.request_once(url, &Request::read("/v1/cluster".to_owned())).await?;
         decode(&body, false)
     }
 
     /// Sends a request without a body to one node, with no retry or failover.
-    pub(crate) async fn once(&self, url: &str, request: &Request) -> Result<Bytes, Error> {
+    pub(crate) async fn request_once(&self, url: &str, request: &Request) -> Result<Bytes, Error> {
         let budget = self.options.attempt.min(self.options.deadline);
         let exchange = async {
             let sent = self
@@ -368,19 +368,19 @@ impl Client {
 
 /// Converts a response to the result of a request that is not retried at another node.
 fn outcome(request: &Request, response: reqwest::Response, body: Bytes) -> Result<(HeaderMap, Bytes), Error> {
-    match judge(request, response, 0, body, false) {
+    match classify_response(request, response, 0, body, false) {
         Verdict::Done(opened) => Ok((opened.response.headers().clone(), opened.body)),
         Verdict::Final(error) => Err(error),
-        Verdict::Again(again) => Err(Error::Unavailable {
+        Verdict::Retry(again) => Err(Error::Unavailable {
             detail: again.detail,
             problem: again.problem,
         }),
     }
 }
 
-impl Again {
+impl Retry {
     /// Describes an attempt that got no complete response.
-    fn lost(detail: String, uncertain: bool) -> Self {
+    fn no_response(detail: String, uncertain: bool) -> Self {
         Self {
             detail,
             problem: None,
@@ -402,10 +402,16 @@ pub(crate) fn decode<T: serde::de::DeserializeOwned>(body: &[u8], write: bool) -
 }
 
 /// Classifies a complete response as a success, a final error or a reason to retry.
-fn judge(request: &Request, response: reqwest::Response, node: usize, body: Bytes, uncertain: bool) -> Verdict {
+fn classify_response(
+    request: &Request,
+    response: reqwest::Response,
+    node: usize,
+    body: Bytes,
+    uncertain: bool,
+) -> Verdict {
     let status = response.status();
-    if status.is_success() || request.is_done_by(status, uncertain) {
-        return Verdict::Done(Box::new(Opened { response, node, body }));
+    if status.is_success() || request.implies_earlier_success(status, uncertain) {
+        return Verdict::Done(Box::new(OpenResponse { response, node, body }));
     }
     if status.is_redirection() || status.is_informational() {
         let detail = format!("unexpected status {status}");
@@ -425,7 +431,7 @@ fn judge(request: &Request, response: reqwest::Response, node: usize, body: Byte
     if !again {
         return Verdict::Final(Error::Refused(Box::new(problem)));
     }
-    Verdict::Again(Again {
+    Verdict::Retry(Retry {
         detail: format!("{} ({} {})", problem.detail, problem.status, problem.code),
         retry_after: retry_after(response.headers()).filter(|_| !is_about_one_node(&problem.code)),
         uncertain: problem.outcome != "not_applied",
@@ -478,7 +484,7 @@ fn hints(headers: &HeaderMap) -> Hints {
 }
 
 /// Returns whether the error came from a response, as opposed to a time-out or connection failure.
-fn is_answer(error: &Error) -> bool {
+fn has_response(error: &Error) -> bool {
     match error {
         Error::Unavailable { problem, .. } => problem.is_some(),
         Error::Refused(_) | Error::BadResponse { .. } => true,

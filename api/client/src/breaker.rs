@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_counts_outages_but_no_refusals_and_then_asks_nobody() {
+    async fn outages_open_the_breaker_but_refusals_do_not() {
         let node = FakeNode::start(|request, _| match request.path.as_str() {
             "/v1/records/c/missing" => json(404, problem(404, "not_found", "not_applied")),
             _ => json(200, value!("not a node")),

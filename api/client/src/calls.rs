@@ -101,13 +101,13 @@ impl Client {
     }
 
     /// Performs a write whose response has no body.
-    pub(crate) async fn write_silently(&self, method: Method, path: String) -> Result<(), Error> {
+    pub(crate) async fn write_no_content(&self, method: Method, path: String) -> Result<(), Error> {
         self.execute(&Request::write(method, path, None, self.next_key()))
             .await
             .map(drop)
     }
 
-    pub(crate) async fn write_body_silently(
+    pub(crate) async fn write_body_no_content(
         &self,
         method: Method,
         path: String,
@@ -123,7 +123,7 @@ impl Client {
     pub(crate) fn repeatable(&self, method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Request {
         match &self.key {
             Some(key) => Request::write(method, path, body, key.clone()),
-            None => Request::change(method, path, body),
+            None => Request::idempotent(method, path, body),
         }
     }
 

@@ -82,11 +82,11 @@ pub(crate) struct Shared {
     /// Locked only briefly, never across an await.
     route: Mutex<Route>,
     /// The last time that the nodes' URLs were requested from `/v1/cluster`.
-    learnt: Mutex<Option<Instant>>,
+    last_discovery: Mutex<Option<Instant>>,
 }
 
 /// The minimum interval between background requests for the nodes' URLs.
-const LEARN_PAUSE: Duration = Duration::from_secs(2);
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
 /// The time-out for connecting and for probes on a slow network, where a round trip may take a second.
 const SLOW_CONNECT: Duration = Duration::from_secs(5);
 
@@ -155,7 +155,7 @@ impl Client {
                 http,
                 route: Mutex::new(Route::new(urls, trust.is_some())),
                 trust,
-                learnt: Mutex::new(None),
+                last_discovery: Mutex::new(None),
             }),
             options: Arc::new(options),
             identity,
@@ -213,7 +213,7 @@ impl Client {
     }
 
     /// Returns a client for auxiliary calls such as renewals, without the caller's idempotency key and limits.
-    pub(crate) fn beside(&self) -> Self {
+    pub(crate) fn without_call_options(&self) -> Self {
         Self {
             key: None,
             limits: Limits::default(),
@@ -287,9 +287,9 @@ impl Shared {
     }
 
     /// Returns whether it is time to fetch the nodes' URLs again, and if so records the time.
-    pub(crate) fn may_learn(&self, now: Instant) -> bool {
-        let mut learnt = self.learnt.lock().expect("no holder of the time panics");
-        let due = learnt.is_none_or(|at| now.saturating_duration_since(at) >= LEARN_PAUSE);
+    pub(crate) fn is_discovery_due(&self, now: Instant) -> bool {
+        let mut learnt = self.last_discovery.lock().expect("no holder of the time panics");
+        let due = learnt.is_none_or(|at| now.saturating_duration_since(at) >= DISCOVERY_INTERVAL);
         if due {
             *learnt = Some(now);
         }

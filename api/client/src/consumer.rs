@@ -22,7 +22,7 @@ use crate::wire::{Deliveries, Delivery, Lost, Next};
 const BATCH_MAX: usize = 1000;
 /// How long a stopping consumer waits for a poll in flight, whose response may carry deliveries. Any that it misses are
 /// delivered again after the group's `visibility_ms`.
-const LAST_POLL: Duration = Duration::from_millis(250);
+const LAST_POLL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A member of an existing consumer group (see [`Client::put_group`]). Each change is handled at least once. Changes in
 /// the same room are handled one at a time and in order, and different rooms are handled concurrently.
@@ -79,7 +79,7 @@ struct Poll {
 impl Consumer {
     pub fn new(client: &Client, group: &str) -> Self {
         Self {
-            client: client.beside(),
+            client: client.without_call_options(),
             group: group.to_owned(),
             batch: 100,
             rooms: 16,
@@ -165,12 +165,12 @@ impl Consumer {
                 && (!ending || polling.is_terminated())
                 && let Some(receipts) = work.take_receipts(BATCH_MAX)
             {
-                settling = self.settle(receipts).boxed().fuse();
+                settling = self.send_receipts(receipts).boxed().fuse();
             }
             if ending && polling.is_terminated() && settling.is_terminated() && handlers.is_empty() {
                 return ended;
             }
-            let last_poll = stopped_at.unwrap_or_else(Instant::now) + LAST_POLL;
+            let last_poll = stopped_at.unwrap_or_else(Instant::now) + LAST_POLL_TIMEOUT;
             tokio::select! {
                 biased;
                 () = &mut stop, if stopped_at.is_none() => stopped_at = Some(Instant::now()),
@@ -241,7 +241,7 @@ impl Consumer {
 
     /// Sends the acks before the nacks, because the acks are for earlier changes. On error, also returns the unsent
     /// receipts.
-    async fn settle(&self, mut left: Receipts) -> Result<(), (Error, Receipts)> {
+    async fn send_receipts(&self, mut left: Receipts) -> Result<(), (Error, Receipts)> {
         if !left.acks.is_empty() {
             match self.client.ack(&self.group, left.acks.clone()).await {
                 Ok(()) => left.acks.clear(),

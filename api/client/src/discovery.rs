@@ -17,7 +17,7 @@ pub struct Discovery {
     client: Client,
     service: String,
     query: ServiceQuery,
-    given: Option<Vec<Instance>>,
+    last_returned: Option<Vec<Instance>>,
 }
 
 impl Client {
@@ -31,7 +31,7 @@ impl Client {
                 healthy,
                 ..ServiceQuery::default()
             },
-            given: None,
+            last_returned: None,
         }
     }
 }
@@ -49,8 +49,8 @@ impl Discovery {
                 Ok(service) => {
                     self.query.position = Some(service.position.clone());
                     self.query.wait = POLL_WAIT;
-                    if self.given.as_ref() != Some(&service.instances) {
-                        self.given = Some(service.instances.clone());
+                    if self.last_returned.as_ref() != Some(&service.instances) {
+                        self.last_returned = Some(service.instances.clone());
                         return Ok(service);
                     }
                 }
@@ -74,7 +74,7 @@ mod tests {
     use crate::{Client, Options};
 
     #[tokio::test]
-    async fn only_other_instances_are_given_and_a_restore_is_survived() {
+    async fn only_changed_instances_are_returned_even_across_a_restore() {
         let node = FakeNode::start(|_, number| {
             let service = |position: &str, address: &str| {
                 let instance = value!({"instance": "a", "address": address, "health": "passing", "rev": 1});

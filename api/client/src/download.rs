@@ -6,7 +6,7 @@ use bytes::Bytes;
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_TYPE, ETAG, HeaderValue, IF_RANGE, RANGE};
 
-use crate::attempt::{Opened, Request};
+use crate::attempt::{OpenResponse, Request};
 use crate::client::Client;
 use crate::error::Error;
 
@@ -15,7 +15,7 @@ use crate::error::Error;
 pub struct Download {
     client: Client,
     request: Request,
-    opened: Opened,
+    opened: OpenResponse,
     bytes: u64,
     received: u64,
 }

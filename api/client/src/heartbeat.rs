@@ -22,17 +22,17 @@ use crate::error::Error;
 /// The minimum time-out of a heartbeat, however short the ttl is.
 const CALL_MIN: Duration = Duration::from_millis(100);
 /// The interval from the start of a failed heartbeat to the next, which avoids a tight loop if nodes fail at once.
-const AGAIN_AFTER: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// The cap on the safety margin, by which a holder stops before its ttl ends. The margin is a tenth of the ttl.
 const MARGIN_MAX: Duration = Duration::from_secs(1);
 
 /// The heartbeat timings derived from a ttl.
 #[derive(Debug, Clone, Copy)]
-struct Pace {
+struct Timing {
     ttl: Duration,
 }
 
-impl Pace {
+impl Timing {
     fn of(ttl_ms: u64) -> Self {
         Self {
             ttl: Duration::from_millis(ttl_ms),
@@ -44,7 +44,7 @@ impl Pace {
         let within = |part: u32, usual: Duration| (self.ttl / part).max(CALL_MIN).min(usual);
         let options = client.options();
         client
-            .beside()
+            .without_call_options()
             .with_times(within(3, options.deadline), within(9, options.attempt))
     }
 
@@ -54,7 +54,7 @@ impl Pace {
             + if succeeded {
                 self.ttl / 3
             } else {
-                AGAIN_AFTER.min(self.ttl / 3)
+                RETRY_INTERVAL.min(self.ttl / 3)
             }
     }
 
@@ -70,13 +70,13 @@ impl Pace {
 
 /// A guard's background task and the state that it publishes. Dropping this stops the heartbeats.
 #[derive(Debug)]
-struct Beating<S> {
+struct HeartbeatTask<S> {
     state: watch::Receiver<S>,
     stop: CancellationToken,
     task: AbortOnDropHandle<()>,
 }
 
-impl<S> Beating<S> {
+impl<S> HeartbeatTask<S> {
     fn start<F>(state: S, beat: impl FnOnce(watch::Sender<S>, CancellationToken) -> F) -> Self
     where
         F: Future<Output = ()> + Send + 'static,
@@ -107,7 +107,7 @@ fn unavailable(detail: String) -> Error {
 }
 
 /// Treats `not_found` as a successful deletion, because the entry has already expired.
-fn gone_is_done(said: Result<(), Error>) -> Result<(), Error> {
+fn ignore_not_found(said: Result<(), Error>) -> Result<(), Error> {
     match said {
         Err(error) if error.code() == Some("not_found") => Ok(()),
         said => said,

@@ -14,9 +14,9 @@ use crate::wire::{AcquireLock, HeldLock, Lock, LockList, LockStatus, LockStatusL
 /// The minimum remaining wait for which another request is sent.
 const WAIT_MIN: Duration = Duration::from_millis(100);
 /// The time limit for releasing a granted lock that will not be returned to the caller. Failing that, the lock expires.
-const GIVE_BACK_WITHIN: Duration = Duration::from_secs(5);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before requesting a lock again after a wait ended early.
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Like all other calls, these can fail with any [`Error`].
 impl Client {
@@ -51,13 +51,13 @@ impl Client {
                 Ok(held) if held.expires_in_ms == 0 => {
                     let asked = Instant::now();
                     // The caller's key belongs to the acquisition, so renew without it.
-                    match self.beside().renew_lock(lock, held.token, None).await {
+                    match self.without_call_options().renew_lock(lock, held.token, None).await {
                         Ok(held) => return Ok(counted_from(begun, held, asked)),
                         // With the caller's key, another attempt would get the same response.
                         Err(error) if self.key.is_some() => return Err(error),
                         Err(error) if error.code() == Some("lock_lost") => error,
                         Err(error) => {
-                            self.give_back(lock, held.token).await;
+                            self.try_release(lock, held.token).await;
                             return Err(error);
                         }
                     }
@@ -71,10 +71,10 @@ impl Client {
                 }
                 Err(error) => return Err(error),
             };
-            if Instant::now() + ASK_AGAIN_AFTER >= until {
+            if Instant::now() + RETRY_DELAY >= until {
                 return Err(error);
             }
-            tokio::time::sleep(ASK_AGAIN_AFTER).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             left = wait.saturating_sub(begun.elapsed());
         }
     }
@@ -109,10 +109,10 @@ impl Client {
     }
 
     /// Tries briefly to release a lock that will not be returned to the caller. If that fails, the lock expires.
-    async fn give_back(&self, lock: &str, token: u64) {
-        let quickly = self.beside().with_times(
-            self.options.deadline.min(GIVE_BACK_WITHIN),
-            self.options.attempt.min(GIVE_BACK_WITHIN),
+    async fn try_release(&self, lock: &str, token: u64) {
+        let quickly = self.without_call_options().with_times(
+            self.options.deadline.min(RELEASE_TIMEOUT),
+            self.options.attempt.min(RELEASE_TIMEOUT),
         );
         if let Err(error) = quickly.release_lock(lock, token).await {
             tracing::debug!(lock, %error, "failed to release the lock");
@@ -132,14 +132,14 @@ impl Client {
 
     /// Like [`Client::lock`], but also returns the number of holders, the waiters' modes, and who last broke the lock.
     pub async fn lock_status(&self, lock: &str) -> Result<LockStatus, Error> {
-        self.read(path(&["locks", lock])?).await.map(counted)
+        self.read(path(&["locks", lock])?).await.map(with_holder_count)
     }
 
     /// Like [`Client::locks`], but with the extra fields of `lock_status`.
     pub async fn lock_statuses(&self, limit: u32, cursor: Option<&str>) -> Result<LockStatusList, Error> {
         let page: LockStatusList = self.read(list(path(&["locks"])?, limit, cursor)).await?;
         Ok(LockStatusList {
-            locks: page.locks.into_iter().map(counted).collect(),
+            locks: page.locks.into_iter().map(with_holder_count).collect(),
             ..page
         })
     }
@@ -149,13 +149,13 @@ impl Client {
     pub async fn break_lock(&self, lock: &str, reason: &str) -> Result<(), Error> {
         let query = [("force", Some("true".to_owned())), ("reason", Some(reason.to_owned()))];
         // Use an idempotency key, or a retry could evict the next holder too.
-        self.write_silently(Method::DELETE, with_query(path(&["locks", lock])?, &query))
+        self.write_no_content(Method::DELETE, with_query(path(&["locks", lock])?, &query))
             .await
     }
 }
 
 /// Fills in `holder_count`, which older nodes do not send.
-fn counted(mut lock: LockStatus) -> LockStatus {
+fn with_holder_count(mut lock: LockStatus) -> LockStatus {
     lock.holder_count = lock.holder_count.max(lock.holders.len() as u64);
     lock
 }
@@ -192,7 +192,7 @@ impl LockGuard {
         let held = client.acquire_lock(lock, wanted).await?;
         let mut guard = Self {
             // The caller's key belongs to the acquisition, so later calls must not use it.
-            client: client.beside(),
+            client: client.without_call_options(),
             certain_until: asked + Duration::from_millis(held.expires_in_ms),
             held,
         };
@@ -201,7 +201,7 @@ impl LockGuard {
             && let Err(error) = guard.renew().await
         {
             if error.code() != Some("lock_lost") {
-                client.give_back(lock, guard.token()).await;
+                client.try_release(lock, guard.token()).await;
             }
             return Err(error);
         }

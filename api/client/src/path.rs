@@ -20,7 +20,9 @@ pub(crate) fn path(segments: &[&str]) -> Result<String, Error> {
     let mut path = String::from("/v1");
     for segment in segments {
         if matches!(*segment, "" | "." | "..") {
-            return Err(Error::Invalid(format!("{segment:?} cannot be used as a name in a URL path")));
+            return Err(Error::Invalid(format!(
+                "{segment:?} cannot be used as a name in a URL path"
+            )));
         }
         path.push('/');
         path.push_str(&encode(segment));

@@ -36,7 +36,7 @@ struct Node {
     /// Whether a cluster member advertises this URL as its own.
     is_advertised: bool,
     /// The id and advertised URL of a node that responded here, if it advertises a different URL.
-    stands_for: Option<(u64, String)>,
+    advertised_elsewhere: Option<(u64, String)>,
     /// Whether several nodes have responded at this URL.
     is_balancer: bool,
     /// The number of failures since the node last served a request.
@@ -98,7 +98,7 @@ impl Route {
     }
 
     /// Records the hints from a response. Returns whether they name a leader whose URL is not known yet.
-    pub(crate) fn hear(&mut self, index: usize, hints: Hints) -> bool {
+    pub(crate) fn record_hints(&mut self, index: usize, hints: Hints) -> bool {
         if hints.node.is_some() {
             let node = &mut self.nodes[index];
             node.is_balancer |= !node.is_advertised && node.id.is_some() && node.id != hints.node;
@@ -151,7 +151,7 @@ impl Route {
                 Some(index) => {
                     let node = &mut self.nodes[index];
                     node.id = Some(member.id);
-                    node.stands_for = (node.url != url).then(|| (member.id, url.to_owned()));
+                    node.advertised_elsewhere = (node.url != url).then(|| (member.id, url.to_owned()));
                 }
                 None if self.nodes.len() < NODES_MAX => {
                     self.nodes.push(Node {
@@ -180,7 +180,7 @@ impl Route {
             .filter(|(_, node)| with_guesses && !node.is_advertised);
         let with_url = |(index, node): (usize, &Node)| (index, node.url.clone());
         let own = self.nodes.iter().enumerate().find_map(|(index, node)| {
-            let (_, url) = node.stands_for.as_ref().filter(|(of, _)| *of == id)?;
+            let (_, url) = node.advertised_elsewhere.as_ref().filter(|(of, _)| *of == id)?;
             Some((index, url.clone())).filter(|_| self.nodes.iter().all(|node| node.url != *url))
         });
         let known = known.into_iter().map(with_url);
@@ -206,7 +206,7 @@ impl Node {
             url,
             id: None,
             is_advertised: false,
-            stands_for: None,
+            advertised_elsewhere: None,
             is_balancer: false,
             failures: 0,
             not_before: None,
@@ -295,24 +295,24 @@ mod tests {
     fn reads_stay_where_they_were_answered_and_writes_go_to_the_leader() {
         let (mut route, now) = (route(3), Instant::now());
         route.served(2, false);
-        assert!(route.hear(2, hints(3, 9)), "node 9 is not known");
+        assert!(route.record_hints(2, hints(3, 9)), "node 9 is not known");
         assert_eq!(route.choose(false, now).index, 2);
         route.served(1, true);
-        assert!(!route.hear(1, hints(2, 2)));
-        assert_eq!(route.choose(false, now).index, 2, "a write does not change the node for reads");
+        assert!(!route.record_hints(1, hints(2, 2)));
+        assert_eq!(
+            route.choose(false, now).index,
+            2,
+            "a write does not change the node for reads"
+        );
         assert_eq!(route.choose(true, now).index, 1);
         route.failed(1, now, None, 0.0);
-        assert_eq!(
-            route.choose(true, now).index,
-            2,
-            "a failed leader is forgotten"
-        );
+        assert_eq!(route.choose(true, now).index, 2, "a failed leader is forgotten");
     }
 
     #[test]
     fn a_leader_with_an_unknown_url_is_learnt_from_the_cluster() {
         let (mut route, now) = (route(1), Instant::now());
-        assert!(route.hear(0, hints(1, 3)), "the leader's URL must be fetched");
+        assert!(route.record_hints(0, hints(1, 3)), "the leader's URL must be fetched");
         route.learn(&cluster(
             Some(3),
             &[(1, "http://inside1/"), (3, "http://n3/"), (4, "ftp://n4")],
@@ -327,8 +327,8 @@ mod tests {
             [1, 3, 4].map(|id| route.urls_for(id, false).into_iter().next().map(|(_, url)| url)),
             [Some("http://n1".to_owned()), Some("http://n3".to_owned()), None]
         );
-        assert!(!route.hear(0, hints(1, 3)));
-        assert!(!route.hear(
+        assert!(!route.record_hints(0, hints(1, 3)));
+        assert!(!route.record_hints(
             0,
             Hints {
                 node: Some(1),
@@ -345,7 +345,7 @@ mod tests {
             let urls = route.urls_for(id, with_guesses).into_iter();
             urls.map(|(_, url)| url).collect()
         };
-        route.hear(0, hints(1, 3));
+        route.record_hints(0, hints(1, 3));
         route.learn(&cluster(
             Some(3),
             &[(1, "http://n1"), (2, "http://n2"), (3, "http://n3")],
@@ -353,11 +353,11 @@ mod tests {
         assert_eq!(urls(&route, 2, false), ["http://n2"]);
         assert_eq!(urls(&route, 2, true), ["http://n2", "http://front"]);
         assert_eq!(route.choose(true, now).url, "http://n3");
-        route.hear(0, hints(3, 2));
+        route.record_hints(0, hints(3, 2));
         assert_eq!(urls(&route, 2, false), ["http://front", "http://n2"]);
         assert_eq!(route.choose(true, now).url, "http://front");
         // A new node at an old node's URL is not mistaken for a load balancer.
-        route.hear(1, hints(4, 2));
+        route.record_hints(1, hints(4, 2));
         assert_eq!(urls(&route, 1, true), ["http://front", "http://n1"]);
     }
 

@@ -12,7 +12,7 @@ pub use redact::{could_be_secret, redact, redact_quoted};
 
 /// The maximum file size. The largest expected file, a bundle of CA certificates, has about 200 KiB.
 const FILE_BYTES_MAX: u64 = 1 << 20;
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
+const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 
 /// Reads a file and returns its bytes unchanged.
 ///
@@ -46,10 +46,7 @@ pub fn decoded(bytes: &[u8]) -> Cow<'_, [u8]> {
         [0, 1..0x80, 0, 1..0x80, ..] => utf16(bytes, u16::from_be_bytes),
         _ => None,
     };
-    text.map_or(
-        Cow::Borrowed(bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes)),
-        Cow::Owned,
-    )
+    text.map_or(Cow::Borrowed(bytes.strip_prefix(UTF8_BOM).unwrap_or(bytes)), Cow::Owned)
 }
 
 /// Returns the non-empty lines, trimmed and with their line numbers.

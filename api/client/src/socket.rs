@@ -20,7 +20,7 @@ use crate::error::Error;
 use crate::wire::socket::{PostType, SendConditions, SocketPost};
 use crate::wire::{NewMessage, Post, Sent};
 use driver::Driver;
-use pending::Order;
+use pending::QueuedSend;
 
 /// The maximum number of sends in flight on one socket, which equals the nodes' limit. Further sends wait.
 const IN_FLIGHT_MAX: usize = 256;
@@ -31,8 +31,8 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// which closes once all of them are dropped and all sends have finished.
 #[derive(Debug, Clone)]
 pub struct Socket {
-    orders: mpsc::Sender<Order>,
-    places: Arc<Semaphore>,
+    sends: mpsc::Sender<QueuedSend>,
+    permits: Arc<Semaphore>,
     next_id: Arc<AtomicU64>,
     deadline: Duration,
     timeout: Duration,
@@ -50,8 +50,8 @@ impl Client {
         let (orders, received) = mpsc::channel(IN_FLIGHT_MAX);
         tokio::spawn(Driver::new(self.clone(), received).run());
         Socket {
-            orders,
-            places: Arc::new(Semaphore::new(IN_FLIGHT_MAX)),
+            sends: orders,
+            permits: Arc::new(Semaphore::new(IN_FLIGHT_MAX)),
             next_id: Arc::default(),
             deadline: self.options.deadline,
             timeout: self.options.attempt.min(TIMEOUT_MAX),
@@ -94,12 +94,12 @@ impl Socket {
             },
         };
         let frame = serde_json::to_string(&request).expect("wire types have only string keys");
-        async move { this.order(id, client_id, frame).await }
+        async move { this.submit(id, client_id, frame).await }
     }
 
-    async fn order(self, id: u64, client_id: String, frame: String) -> Result<Sent, Error> {
+    async fn submit(self, id: u64, client_id: String, frame: String) -> Result<Sent, Error> {
         let deadline = self.limits.end(Instant::now() + self.deadline);
-        let waited = tokio::time::timeout_at(deadline.into(), self.places.acquire_owned()).await;
+        let waited = tokio::time::timeout_at(deadline.into(), self.permits.acquire_owned()).await;
         let place = match waited {
             Ok(place) => place.expect("nobody closes the semaphore"),
             Err(_) => {
@@ -110,22 +110,22 @@ impl Socket {
             }
         };
         let (answer, answered) = oneshot::channel();
-        let order = Order {
+        let order = QueuedSend {
             id,
             client_id,
             frame: frame.into(),
             deadline,
             answer,
-            _place: place,
+            _permit: place,
         };
         let gone = || Error::Unavailable {
             detail: "the socket's background task is not running".to_owned(),
             problem: None,
         };
-        self.orders.try_send(order).map_err(|_| gone())?;
+        self.sends.try_send(order).map_err(|_| gone())?;
         // Keep the sender until the response arrives, because the task ends when all senders are dropped.
         let answer = answered.await;
-        drop(self.orders);
+        drop(self.sends);
         answer.unwrap_or_else(|_| {
             Err(Error::OutcomeUnknown {
                 key: None,

@@ -61,7 +61,7 @@ pub struct RoomStream {
     position: Option<String>,
     connection: Option<Connection>,
     /// The number of consecutive connections that ended without delivering a frame.
-    barren: u32,
+    empty_connections: u32,
 }
 
 #[derive(Debug)]
@@ -69,7 +69,7 @@ struct Connection {
     response: reqwest::Response,
     decoder: Decoder,
     node: usize,
-    gave: bool,
+    has_delivered: bool,
 }
 
 impl Client {
@@ -108,7 +108,7 @@ impl Client {
             from,
             position,
             connection: None,
-            barren: 0,
+            empty_connections: 0,
         })
     }
 }
@@ -134,8 +134,8 @@ impl RoomStream {
             };
             let frame = connection.decoder.next().map_err(|error| bad(error.to_string()))?;
             if let Some(frame) = frame {
-                connection.gave = true;
-                self.barren = 0;
+                connection.has_delivered = true;
+                self.empty_connections = 0;
                 if let Some(event) = self.accept(frame)? {
                     return Ok(event);
                 }
@@ -157,9 +157,9 @@ impl RoomStream {
     }
 
     async fn connect(&mut self) -> Result<Connection, Error> {
-        if self.barren > 0 {
+        if self.empty_connections > 0 {
             // Back off, to avoid a tight loop with a node that accepts streams and drops them at once.
-            tokio::time::sleep(backoff(self.barren, rand::random_range(0.0..=1.0))).await;
+            tokio::time::sleep(backoff(self.empty_connections, rand::random_range(0.0..=1.0))).await;
         }
         let after = match (&self.position, &self.from) {
             (None, StreamFrom::AfterSeq(seq)) => Some(seq.to_string()),
@@ -181,14 +181,14 @@ impl RoomStream {
             response: opened.response,
             decoder: Decoder::default(),
             node: opened.node,
-            gave: false,
+            has_delivered: false,
         })
     }
 
     fn disconnect(&mut self) {
         if let Some(connection) = self.connection.take() {
-            if !connection.gave {
-                self.barren = self.barren.saturating_add(1);
+            if !connection.has_delivered {
+                self.empty_connections = self.empty_connections.saturating_add(1);
             }
             tracing::debug!(path = self.path, position = self.position, "stream ended; resuming");
             self.client

@@ -96,7 +96,7 @@ impl Trust {
 }
 
 fn invalid(error: rustls::Error) -> Error {
-    Error::Invalid(words::said(&error))
+    Error::Invalid(words::describe(&error))
 }
 
 /// Returns the cryptography provider that all of Quorate uses.

@@ -15,7 +15,7 @@ use crate::error::Error;
 
 const PIECE_BYTES: usize = 128 << 10;
 /// The extra time allowed for socket buffers to drain over a slow network and for the nodes to sync the file.
-const SETTLING: Duration = Duration::from_secs(60);
+const FINISH_ALLOWANCE: Duration = Duration::from_secs(60);
 /// The slowest expected rate at which a node copies a complete file to the others. The time-out allows for it.
 const COPIED_BYTES_PER_S: u64 = 1 << 20;
 /// The number of attempts whose transfer time does not count towards the deadline. The limit ensures that an upload
@@ -81,9 +81,9 @@ impl Upload {
     }
 
     pub(crate) fn begin(&self) -> Arc<Uploading> {
-        let flow = Flow {
+        let flow = TransferState {
             attempts: 0,
-            moved: Instant::now(),
+            last_progress: Instant::now(),
             was_whole: self.bytes == 0,
         };
         Arc::new(Uploading {
@@ -98,15 +98,15 @@ impl Upload {
 pub(crate) struct Uploading {
     pub(crate) upload: Upload,
     /// Locked only briefly, never across an await.
-    flow: Mutex<Flow>,
+    flow: Mutex<TransferState>,
 }
 
 #[derive(Debug)]
-struct Flow {
+struct TransferState {
     /// The number of attempts that have sent any data.
     attempts: u32,
     /// The last time that a connection accepted a chunk.
-    moved: Instant,
+    last_progress: Instant,
     was_whole: bool,
 }
 
@@ -130,7 +130,7 @@ impl Uploading {
             let mut flow = this.flow();
             flow.attempts += u32::from(sent == 0);
             sent += piece.len() as u64;
-            flow.moved = Instant::now();
+            flow.last_progress = Instant::now();
             flow.was_whole |= sent == this.upload.bytes;
             this.upload.progress.send_replace(sent);
         })))
@@ -140,8 +140,8 @@ impl Uploading {
     pub(crate) async fn stalled(&self, time: Duration) {
         let mut since = Instant::now();
         loop {
-            tokio::time::sleep_until((since + time + SETTLING + self.copying()).into()).await;
-            let moved = self.flow().moved;
+            tokio::time::sleep_until((since + time + FINISH_ALLOWANCE + self.copying()).into()).await;
+            let moved = self.flow().last_progress;
             if moved <= since {
                 return;
             }
@@ -150,16 +150,18 @@ impl Uploading {
     }
 
     /// Returns the part of an attempt's duration that does not count towards the deadline.
-    pub(crate) fn free_time(&self, attempt_began: Instant) -> Duration {
+    pub(crate) fn deadline_extension(&self, attempt_began: Instant) -> Duration {
         let flow = self.flow();
-        match flow.attempts <= FREE_ATTEMPTS_MAX && flow.moved > attempt_began {
-            true => attempt_began.elapsed().min(flow.moved - attempt_began + self.copying()),
+        match flow.attempts <= FREE_ATTEMPTS_MAX && flow.last_progress > attempt_began {
+            true => attempt_began
+                .elapsed()
+                .min(flow.last_progress - attempt_began + self.copying()),
             false => Duration::ZERO,
         }
     }
 
     /// Returns whether any attempt sent the whole file. A partial upload never creates a file.
-    pub(crate) fn was_whole(&self) -> bool {
+    pub(crate) fn was_fully_sent(&self) -> bool {
         self.flow().was_whole
     }
 
@@ -167,7 +169,7 @@ impl Uploading {
         Duration::from_secs(self.upload.bytes / COPIED_BYTES_PER_S)
     }
 
-    fn flow(&self) -> MutexGuard<'_, Flow> {
+    fn flow(&self) -> MutexGuard<'_, TransferState> {
         self.flow.lock().expect("nothing panics while it holds the lock")
     }
 }

@@ -39,7 +39,7 @@ where
 
 /// Implements `TryFrom<String>` for an enum, so that only a string is accepted. Serde's derive would also accept
 /// `{"word": null}`.
-macro_rules! word {
+macro_rules! string_enum {
     ($name:ident { $($word:literal => $variant:ident),* }) => {
         impl TryFrom<String> for $name {
             type Error = String;
@@ -55,4 +55,4 @@ macro_rules! word {
     };
 }
 
-pub(crate) use word;
+pub(crate) use string_enum;

@@ -13,17 +13,17 @@ use tokio::time::{sleep, timeout_at};
 
 use super::scope_of;
 use crate::app::App;
-use crate::asking::latest;
+use crate::asking::deadline_with_slack;
 use crate::problem::{Kind, Problem};
 use crate::replica::WriteOptions;
 use crate::request::{Call, WriteIntent};
 
 /// The pause between one command's result and the next command. The first acknowledgement after an idle period does not
 /// wait.
-const GATHERED_FOR: Duration = Duration::from_millis(50);
+const BATCH_INTERVAL: Duration = Duration::from_millis(50);
 /// The maximum number of (caller, group) pairs being batched. Beyond it, or when a batch is full, each request is
 /// proposed separately.
-const GATHERINGS_MAX: usize = 4096;
+const BATCHES_MAX: usize = 4096;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Key {
@@ -60,10 +60,10 @@ pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliver
         command,
         answers: vec![answer],
     };
-    if let Some(alone) = gather(&call.app, &key, batch) {
+    if let Some(alone) = add_to_batch(&call.app, &key, batch) {
         propose(&call.app, &key, alone).await;
     }
-    match timeout_at(latest(options.deadline), answered).await {
+    match timeout_at(deadline_with_slack(options.deadline), answered).await {
         Ok(Ok(answer)) => answer,
         _ => Err(Problem::new(
             Kind::CommitUnknown,
@@ -73,13 +73,13 @@ pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliver
 }
 
 /// Merges the batch into the pending one for `key`. Returns the batch if it must be proposed separately.
-fn gather(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
+fn add_to_batch(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
     // A condition applies only to its own request. Requests without ids could join a batch without limit.
     if batch.envelope.conditions != Conditions::default() || batch.command.acks.is_empty() {
         return Some(batch);
     }
     let mut waiting = app.bus.acks.lock();
-    let is_full = waiting.len() >= GATHERINGS_MAX;
+    let is_full = waiting.len() >= BATCHES_MAX;
     match waiting.get_mut(key) {
         Some(Some(next)) if next.command.acks.len() + batch.command.acks.len() > PENDING_MAX => return Some(batch),
         Some(Some(next)) => {
@@ -101,7 +101,7 @@ fn gather(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
 async fn propose_all(app: Arc<App>, key: Key) {
     while let Some(batch) = app.bus.acks.take(&key) {
         propose(&app, &key, batch).await;
-        sleep(GATHERED_FOR).await;
+        sleep(BATCH_INTERVAL).await;
     }
 }
 

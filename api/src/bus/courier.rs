@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::StatusCode;
 use jiff::Timestamp;
 use quorate_state_machine::Position;
-use quorate_state_machine::changes::{ShowChanges, Shown};
+use quorate_state_machine::changes::{ChangeView, RenderChanges};
 use quorate_state_machine::consumers::{Delivery, DeliveryId, Nack};
 use quorate_state_machine::hooks::RunningHook;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
@@ -15,8 +15,8 @@ use super::patience::{self, Breaker, Pass};
 use super::signature::Signer;
 use super::written;
 use crate::app::App;
-use crate::outgoing::{NoAnswer, Reserved};
-use crate::push::ask_from;
+use crate::outgoing::{Reserved, SendError};
+use crate::push::query_at_least;
 use crate::replica::Level;
 
 /// The maximum number of concurrent requests per hook. Further requests wait.
@@ -24,14 +24,14 @@ const REQUESTS_MAX: usize = 32;
 /// The maximum length of the failure reason that is stored with a delivery. A longer one is truncated.
 const REASON_CHARS_MAX: usize = 200;
 
-pub(super) struct Courier {
+pub(super) struct HookSender {
     app: Arc<App>,
     pub(super) hook: RunningHook,
     signer: Signer,
     breaker: Breaker,
     /// A permit for one request outside the node-wide limit, so that slow hooks cannot starve this one.
-    own_place: Semaphore,
-    more_places: Semaphore,
+    reserved_permit: Semaphore,
+    extra_permits: Semaphore,
     /// Held to update or take the report, never across an await.
     report: Mutex<Report>,
     pub(super) reported: Notify,
@@ -56,15 +56,15 @@ struct Failure {
 
 const GONE: &str = "gone";
 
-impl Courier {
+impl HookSender {
     pub(super) fn new(app: Arc<App>, hook: RunningHook) -> Self {
         Self {
             app,
             signer: Signer::new(&hook.endpoint.secret),
             hook,
             breaker: Breaker::new(),
-            own_place: Semaphore::new(1),
-            more_places: Semaphore::new(REQUESTS_MAX - 1),
+            reserved_permit: Semaphore::new(1),
+            extra_permits: Semaphore::new(REQUESTS_MAX - 1),
             report: Mutex::default(),
             reported: Notify::new(),
         }
@@ -75,12 +75,12 @@ impl Courier {
     }
 
     /// Posts one room's deliveries until the first failure, and reports an outcome for each of them.
-    pub(super) async fn carry(self: Arc<Self>, run: Vec<Delivery>, taken_at: Position) {
+    pub(super) async fn deliver(self: Arc<Self>, run: Vec<Delivery>, taken_at: Position) {
         for (n, delivery) in run.iter().enumerate() {
             let ids_from = |first: usize| run[first..].iter().map(|delivery| delivery.id);
-            let (pass, _places, connection) = self.turn().await;
+            let (pass, _places, connection) = self.acquire().await;
             let Some(change) = self.content(delivery, taken_at).await else {
-                return self.tell(|report| report.unsent.extend(ids_from(n)));
+                return self.update_report(|report| report.unsent.extend(ids_from(n)));
             };
             // Boxed to keep the futures of the many waiting rooms small.
             let posted = Box::pin(self.post(connection, change)).await;
@@ -88,15 +88,11 @@ impl Courier {
             let outcome = posted.as_ref().map_or_else(|failure| failure.outcome, |()| "delivered");
             self.app.bus.hook_outcomes.with_label_values(&[outcome]).inc();
             let Err(failure) = posted else {
-                self.tell(|report| report.acks.push(delivery.id));
+                self.update_report(|report| report.acks.push(delivery.id));
                 continue;
             };
-            tracing::debug!(
-                hook = self.hook.hook,
-                reason = failure.reason,
-                "a hook request failed"
-            );
-            return self.tell(|report| {
+            tracing::debug!(hook = self.hook.hook, reason = failure.reason, "a hook request failed");
+            return self.update_report(|report| {
                 report.is_gone |= outcome == GONE;
                 report.nacks.push(failure.nack(delivery));
                 report.unsent.extend(ids_from(n + 1));
@@ -106,42 +102,42 @@ impl Courier {
 
     /// Waits for the circuit breaker, permits and a connection. The breaker is first, so that a hook holds no permits
     /// while it waits for the breaker.
-    async fn turn(
+    async fn acquire(
         &self,
     ) -> (
         Pass<'_>,
         [Option<SemaphorePermit<'_>>; 2],
-        Result<Reserved<'_>, NoAnswer>,
+        Result<Reserved<'_>, SendError>,
     ) {
         loop {
             let pass = self.breaker.pass().await;
             let shared = async {
                 [
-                    self.more_places.acquire().await.ok(),
+                    self.extra_permits.acquire().await.ok(),
                     self.app.bus.requests.acquire().await.ok(),
                 ]
             };
             let places = tokio::select! {
                 biased;
-                own = self.own_place.acquire() => [own.ok(), None],
+                own = self.reserved_permit.acquire() => [own.ok(), None],
                 both = shared => both,
             };
             // Waiting for a connection is not the receiver's fault, so it has no time limit.
             let connection = Box::pin(self.app.outgoing.reserve(&self.hook.endpoint.url)).await;
-            if pass.holds() {
+            if pass.is_valid() {
                 return (pass, places, connection);
             }
         }
     }
 
     /// Reads the change just before it is sent, because the message may have been redacted in the meantime.
-    async fn content(&self, delivery: &Delivery, taken_at: Position) -> Option<Shown> {
+    async fn content(&self, delivery: &Delivery, taken_at: Position) -> Option<ChangeView> {
         let items = &[delivery.item];
-        let shown = ask_from(&self.app, ShowChanges { items }, Level::Local, Some(taken_at)).await;
+        let shown = query_at_least(&self.app, RenderChanges { items }, Level::Local, Some(taken_at)).await;
         shown.ok()?.pop()
     }
 
-    async fn post(&self, connection: Result<Reserved<'_>, NoAnswer>, change: Shown) -> Result<(), Failure> {
+    async fn post(&self, connection: Result<Reserved<'_>, SendError>, change: ChangeView) -> Result<(), Failure> {
         let connection = connection.map_err(Failure::unanswered)?;
         let now = Timestamp::now();
         let id = format!("msg_{}_{}", self.hook.id, change.item.position).replace('.', "-");
@@ -163,7 +159,7 @@ impl Courier {
         })
     }
 
-    fn tell(&self, add: impl FnOnce(&mut Report)) {
+    fn update_report(&self, add: impl FnOnce(&mut Report)) {
         add(&mut self.lock());
         self.reported.notify_one();
     }
@@ -174,13 +170,13 @@ impl Courier {
 }
 
 impl Failure {
-    fn unanswered(error: NoAnswer) -> Self {
+    fn unanswered(error: SendError) -> Self {
         let words = error.to_string();
         Self {
             outcome: match error {
-                NoAnswer::Forbidden => "forbidden",
-                NoAnswer::NotSent(_) => "unreachable",
-                NoAnswer::Unknown(_) => "unanswered",
+                SendError::Forbidden => "forbidden",
+                SendError::NotSent(_) => "unreachable",
+                SendError::Unknown(_) => "unanswered",
             },
             // The error text may quote the receiver's certificate, and the store refuses control characters.
             reason: words

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_state_machine::Conditions;
-use quorate_state_machine::changes::Follower;
+use quorate_state_machine::changes::GetFollowerTopics;
 use quorate_state_machine::consumers::{
     DELIVERIES_MAX, Delivery, Peek, Peeked, Queue, Runner, SettleDeliveries, TakeDeliveries, Taken,
 };
@@ -16,11 +16,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::courier::Courier;
+use super::courier::HookSender;
 use super::hints::Hints;
 use crate::app::App;
-use crate::metrics::Gauged;
-use crate::push::{Trouble, ask_from, propose, propose_if};
+use crate::metrics::GaugeGuard;
+use crate::push::{PushError, propose, propose_if, query_at_least};
 use crate::replica::{Level, ReplicaError};
 
 /// The minimum time between two rounds.
@@ -32,7 +32,7 @@ const ROOMS_MAX: usize = 256;
 
 /// Runs until `stop` is cancelled. Requests in flight are then abandoned, and the next driver repeats them.
 pub(super) async fn run(app: Arc<App>, hook: RunningHook, term: u64, stop: CancellationToken) {
-    let _running = Gauged::new(&app.bus.hooks_running);
+    let _running = GaugeGuard::new(&app.bus.hooks_running);
     let mut driver = Driver {
         runner: Runner {
             term,
@@ -44,7 +44,7 @@ pub(super) async fn run(app: Arc<App>, hook: RunningHook, term: u64, stop: Cance
             nacks: Vec::new(),
             unsent: Vec::new(),
         },
-        courier: Arc::new(Courier::new(Arc::clone(&app), hook)),
+        sender: Arc::new(HookSender::new(Arc::clone(&app), hook)),
         rooms: JoinSet::new(),
         is_gone: false,
         app,
@@ -58,7 +58,7 @@ pub(super) async fn run(app: Arc<App>, hook: RunningHook, term: u64, stop: Cance
 
 struct Driver {
     app: Arc<App>,
-    courier: Arc<Courier>,
+    sender: Arc<HookSender>,
     runner: Runner,
     rooms: JoinSet<()>,
     /// Outcomes that the store has not confirmed yet. No deliveries are taken meanwhile, so the queue's window bounds
@@ -71,22 +71,22 @@ struct Driver {
 impl Driver {
     async fn drive(&mut self) {
         self.app.outgoing.prepare().await;
-        let mut hints = Hints::new(&self.app, Follower::Queue(self.unsettled.queue.clone()));
+        let mut hints = Hints::new(&self.app, GetFollowerTopics::Queue(self.unsettled.queue.clone()));
         loop {
             hints.reset();
             let due = match self.round().await {
                 Ok(due) => due,
                 Err(error) => {
-                    tracing::debug!(hook = self.courier.hook.hook, %error, "failed to run a hook, retrying");
+                    tracing::debug!(hook = self.sender.hook.hook, %error, "failed to run a hook, retrying");
                     sleep(RETRY_AFTER).await;
                     continue;
                 }
             };
             let due_at = Instant::now() + due.unwrap_or_default();
-            sleep_until(hints.looked + ROUND).await;
+            sleep_until(hints.checked_at + ROUND).await;
             tokio::select! {
                 biased;
-                () = self.courier.reported.notified() => {}
+                () = self.sender.reported.notified() => {}
                 () = sleep_until(due_at), if due.is_some() => {}
                 () = hints.next(&self.app) => {}
             }
@@ -94,11 +94,11 @@ impl Driver {
     }
 
     /// Runs one round. Returns the delay after which the next round is due even without a write or a report.
-    async fn round(&mut self) -> Result<Option<Duration>, Trouble> {
+    async fn round(&mut self) -> Result<Option<Duration>, PushError> {
         while let Some(ended) = self.rooms.try_join_next() {
             if ended.is_err() {
                 // The task panicked, so its deliveries would never be settled.
-                self.begin_again().await;
+                self.restart().await;
             }
         }
         self.settle().await?;
@@ -115,7 +115,7 @@ impl Driver {
             runner,
             now_ms: self.app.replica.status().elapsed_ms,
         };
-        if let Peeked::Wait { due_in_ms } = ask_from(&self.app, peek, Level::Local, None).await? {
+        if let Peeked::Wait { due_in_ms } = query_at_least(&self.app, peek, Level::Local, None).await? {
             return Ok(due_in_ms.map(Duration::from_millis));
         }
         let take = TakeDeliveries {
@@ -127,20 +127,20 @@ impl Driver {
         self.take(take).await.map(|()| Some(Duration::ZERO))
     }
 
-    async fn take(&mut self, take: TakeDeliveries) -> Result<(), Trouble> {
+    async fn take(&mut self, take: TakeDeliveries) -> Result<(), PushError> {
         // The name may belong to a different hook by this time, whose changes must not be sent to this URL.
         let unchanged = Conditions {
-            if_match: Some(self.courier.hook.rev),
+            if_match: Some(self.sender.hook.rev),
             ..Conditions::default()
         };
         let answer = propose_if(&self.app, take.into(), unchanged).await;
-        if matches!(answer, Err(Trouble::Replica(ReplicaError::CommitUnknown(_)))) {
-            self.begin_again().await;
+        if matches!(answer, Err(PushError::Replica(ReplicaError::CommitUnknown(_)))) {
+            self.restart().await;
         }
         let (done, position) = answer?;
         let Taken { deliveries, lost } = Taken::try_from(done).expect("TakeDeliveries always returns Taken");
         if let Some(lost) = lost {
-            let hook = &self.courier.hook.hook;
+            let hook = &self.sender.hook.hook;
             tracing::warn!(hook, from = %lost.from, to = %lost.to, "a hook missed changes that had already expired");
         }
         let mut runs: BTreeMap<_, Vec<Delivery>> = BTreeMap::new();
@@ -148,20 +148,20 @@ impl Driver {
             runs.entry(delivery.item.room()).or_default().push(delivery);
         }
         for run in runs.into_values() {
-            self.rooms.spawn(Arc::clone(&self.courier).carry(run, position));
+            self.rooms.spawn(Arc::clone(&self.sender).deliver(run, position));
         }
         Ok(())
     }
 
     /// Restarts under a new runner id to release leases that no task owns. Such leases never time out, but a take by a
     /// different runner ends them all.
-    async fn begin_again(&mut self) {
+    async fn restart(&mut self) {
         self.rooms.shutdown().await;
         self.runner.run = rand::random();
     }
 
-    async fn settle(&mut self) -> Result<(), Trouble> {
-        let (report, all) = (self.courier.take_report(), &mut self.unsettled);
+    async fn settle(&mut self) -> Result<(), PushError> {
+        let (report, all) = (self.sender.take_report(), &mut self.unsettled);
         self.is_gone |= report.is_gone;
         all.acks.extend(report.acks);
         all.nacks.extend(report.nacks);
@@ -174,10 +174,10 @@ impl Driver {
         Ok(())
     }
 
-    async fn pause(&mut self) -> Result<(), Trouble> {
+    async fn pause(&mut self) -> Result<(), PushError> {
         self.rooms.shutdown().await;
         self.settle().await?;
-        let (hook, rev) = (self.courier.hook.hook.clone(), self.courier.hook.rev);
+        let (hook, rev) = (self.sender.hook.hook.clone(), self.sender.hook.rev);
         tracing::info!(hook, "pausing a hook whose receiver answered 410");
         propose(&self.app, PauseHook { hook, rev }.into()).await
     }

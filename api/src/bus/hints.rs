@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use futures::future::select_all;
 use quorate_state_machine::Topic;
-use quorate_state_machine::changes::Follower;
+use quorate_state_machine::changes::GetFollowerTopics;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use crate::app::App;
-use crate::push::ask_from;
+use crate::push::query_at_least;
 use crate::replica::Level;
 
 /// The time since the last check after which any write wakes the follower. This lets it move past unwanted changes
@@ -17,24 +17,24 @@ use crate::replica::Level;
 const ANY_WRITE_AFTER: Duration = Duration::from_secs(30);
 
 pub(super) struct Hints {
-    follower: Follower,
+    follower: GetFollowerTopics,
     writes: watch::Receiver<u64>,
     /// Empty until the first wait, so that a poll that finds changes immediately costs nothing extra.
     topics: Vec<Topic>,
     /// One receiver per topic.
     receivers: Vec<watch::Receiver<u64>>,
-    pub(super) looked: Instant,
+    pub(super) checked_at: Instant,
 }
 
 impl Hints {
     /// Subscribes to writes. Call it before the first check, so that no change is missed in between.
-    pub(super) fn new(app: &App, follower: Follower) -> Self {
+    pub(super) fn new(app: &App, follower: GetFollowerTopics) -> Self {
         Self {
             follower,
             writes: subscribe(app, Topic::Journal),
             topics: Vec::new(),
             receivers: Vec::new(),
-            looked: Instant::now(),
+            checked_at: Instant::now(),
         }
     }
 
@@ -42,7 +42,7 @@ impl Hints {
     pub(super) fn reset(&mut self) {
         self.writes.mark_unchanged();
         self.receivers.iter_mut().for_each(watch::Receiver::mark_unchanged);
-        self.looked = Instant::now();
+        self.checked_at = Instant::now();
     }
 
     /// Returns whether anything was written since the last check.
@@ -56,7 +56,7 @@ impl Hints {
             return;
         }
         // If the queue or the room was deleted, the next check reports that.
-        let topics = ask_from(app, self.follower.clone(), Level::Local, None).await;
+        let topics = query_at_least(app, self.follower.clone(), Level::Local, None).await;
         let topics = topics.unwrap_or_else(|_| vec![Topic::Journal]);
         if topics != self.topics {
             self.receivers = topics.iter().map(|topic| subscribe(app, *topic)).collect();
@@ -68,7 +68,7 @@ impl Hints {
         }
         let wanted = select_all(self.receivers.iter_mut().map(|it| Box::pin(it.changed())));
         let any = async {
-            sleep_until(self.looked + ANY_WRITE_AFTER).await;
+            sleep_until(self.checked_at + ANY_WRITE_AFTER).await;
             self.writes.changed().await
         };
         tokio::select! {

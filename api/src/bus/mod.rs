@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 use tokio_util::task::TaskTracker;
 
 use self::acks::Acks;
-use self::poll::Turns;
+use self::poll::GroupLocks;
 pub(crate) use self::runner::run;
 
 /// The route of incoming hooks. The token in the path identifies the caller instead of the headers.
@@ -37,7 +37,7 @@ const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Bus {
     acks: Acks,
-    turns: Turns,
+    group_locks: GroupLocks,
     requests: Semaphore,
     drivers: TaskTracker,
     hook_outcomes: IntCounterVec,
@@ -70,7 +70,7 @@ impl Bus {
         registered.expect("each router has its own registry");
         Self {
             acks: Acks::default(),
-            turns: Turns::default(),
+            group_locks: GroupLocks::default(),
             requests: Semaphore::new(REQUESTS_MAX),
             drivers: TaskTracker::new(),
             hook_outcomes,

@@ -32,7 +32,7 @@ pub(super) struct Breaker {
     failed: Mutex<Failed>,
     is_open: watch::Sender<bool>,
     /// Held during a probe. Rooms take turns, so a room that always fails cannot keep the breaker open.
-    turn: tokio::sync::Mutex<()>,
+    probe: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
@@ -47,7 +47,7 @@ struct Failed {
 /// Permission to make one request.
 pub(super) struct Pass<'a> {
     breaker: &'a Breaker,
-    turn: Option<tokio::sync::MutexGuard<'a, ()>>,
+    probe: Option<tokio::sync::MutexGuard<'a, ()>>,
 }
 
 impl Breaker {
@@ -55,14 +55,14 @@ impl Breaker {
         Self {
             failed: Mutex::default(),
             is_open: watch::Sender::new(false),
-            turn: tokio::sync::Mutex::new(()),
+            probe: tokio::sync::Mutex::new(()),
         }
     }
 
     pub(super) async fn pass(&self) -> Pass<'_> {
         let mut is_open = self.is_open.subscribe();
         let probe = async {
-            let turn = self.turn.lock().await;
+            let turn = self.probe.lock().await;
             let probe_at = self.lock().probe_at;
             sleep_until(probe_at.unwrap_or_else(Instant::now)).await;
             turn
@@ -72,7 +72,10 @@ impl Breaker {
             _ = is_open.wait_for(|is_open| !is_open) => None,
             turn = probe => Some(turn),
         };
-        Pass { breaker: self, turn }
+        Pass {
+            breaker: self,
+            probe: turn,
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Failed> {
@@ -82,8 +85,8 @@ impl Breaker {
 
 impl Pass<'_> {
     /// Returns `false` if the breaker has opened since it issued the pass.
-    pub(super) fn holds(&self) -> bool {
-        self.turn.is_some() || !*self.breaker.is_open.borrow()
+    pub(super) fn is_valid(&self) -> bool {
+        self.probe.is_some() || !*self.breaker.is_open.borrow()
     }
 
     pub(super) fn end(self, succeeded: bool) {
@@ -92,7 +95,7 @@ impl Pass<'_> {
             *failed = Failed::default();
         } else {
             failed.in_a_row = failed.in_a_row.saturating_add(1);
-            failed.probes = failed.probes.saturating_add(self.turn.is_some().into());
+            failed.probes = failed.probes.saturating_add(self.probe.is_some().into());
             failed.probe_at = Some(Instant::now() + doubled(failed.probes).min(PROBE_PAUSE_MAX));
         }
         let is_open = failed.in_a_row >= FAILURES_TO_OPEN;
@@ -129,9 +132,9 @@ mod tests {
         let at_once = |n| (0..n).filter_map(|_| breaker.pass().now_or_never()).collect::<Vec<_>>();
         at_once(9).into_iter().for_each(|pass| pass.end(false));
         let (in_flight, late) = (at_once(30), breaker.pass().await);
-        assert!(in_flight.len() == 30 && late.holds());
+        assert!(in_flight.len() == 30 && late.is_valid());
         in_flight.into_iter().for_each(|pass| pass.end(false));
-        assert!(!late.holds());
+        assert!(!late.is_valid());
         for ms in [100, 300, 700] {
             let probe = breaker.pass().await;
             assert_eq!(start.elapsed().as_millis(), ms);

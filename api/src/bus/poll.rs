@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use quorate_state_machine::Caller;
-use quorate_state_machine::changes::{ChangeKind, Follower, Wanted};
+use quorate_state_machine::changes::{ChangeKind, ChangeSelector, GetFollowerTopics};
 use quorate_state_machine::consumers::Queue;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -17,23 +17,23 @@ use crate::replica::Level;
 use crate::request::{Call, ReadIntent};
 
 /// The minimum time between two checks of one poll.
-const PACE: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(50);
 /// The number of mutexes that groups share by the hash of their names, so that memory does not grow with the number of
 /// groups.
-const TURNS: usize = 256;
+const GROUP_LOCKS: usize = 256;
 
 /// Makes the members of a group that were woken together check one at a time. Otherwise each would propose a take for
 /// the same change.
-pub(super) struct Turns {
+pub(super) struct GroupLocks {
     hasher: RandomState,
     turns: Vec<Mutex<()>>,
 }
 
-impl Default for Turns {
+impl Default for GroupLocks {
     fn default() -> Self {
         Self {
             hasher: RandomState::new(),
-            turns: (0..TURNS).map(|_| Mutex::new(())).collect(),
+            turns: (0..GROUP_LOCKS).map(|_| Mutex::new(())).collect(),
         }
     }
 }
@@ -44,7 +44,7 @@ pub(crate) struct Poll<'a> {
     /// Completes when the node stops or the caller's session ends.
     end: BoxFuture<'static, ()>,
     until: Instant,
-    has_place: bool,
+    has_permit: bool,
 }
 
 impl<'a> Poll<'a> {
@@ -52,21 +52,24 @@ impl<'a> Poll<'a> {
     pub(crate) fn new(call: &'a Call, caller: &Caller, wait_ms: u64) -> Self {
         Self {
             call,
-            hints: Hints::new(&call.app, follower(call).unwrap_or(Follower::Feed(Wanted::default()))),
-            end: feed::end(&call.app, caller),
+            hints: Hints::new(
+                &call.app,
+                follower(call).unwrap_or(GetFollowerTopics::Feed(ChangeSelector::default())),
+            ),
+            end: feed::shutdown_or_revoked(&call.app, caller),
             until: Instant::now() + Duration::from_millis(wait_ms),
-            has_place: false,
+            has_permit: false,
         }
     }
 
     /// Waits for a hint, or until `due` has elapsed. Returns `false` if the poll is over.
-    pub(crate) async fn again(&mut self, due: Option<Duration>) -> Result<bool, Problem> {
+    pub(crate) async fn wait(&mut self, due: Option<Duration>) -> Result<bool, Problem> {
         let now = Instant::now();
         if now >= self.until {
             return Ok(false);
         }
-        if !std::mem::replace(&mut self.has_place, true) {
-            self.call.waiting().await?;
+        if !std::mem::replace(&mut self.has_permit, true) {
+            self.call.begin_long_poll().await?;
         }
         let wake_at = now + due.unwrap_or(Duration::MAX).min(self.until - now);
         let is_over = tokio::select! {
@@ -79,38 +82,38 @@ impl<'a> Poll<'a> {
         if is_over && !self.hints.has_any_write() {
             return Ok(false);
         }
-        if self.hints.looked.elapsed() < PACE {
-            sleep_until(self.until.min(self.hints.looked + PACE)).await;
+        if self.hints.checked_at.elapsed() < CHECK_INTERVAL_MIN {
+            sleep_until(self.until.min(self.hints.checked_at + CHECK_INTERVAL_MIN)).await;
         }
         self.hints.reset();
         Ok(true)
     }
 
     /// Waits for the group's mutex. Returns `None` if the poll times out first.
-    pub(crate) async fn turn(&mut self, group: &str) -> Option<MutexGuard<'a, ()>> {
+    pub(crate) async fn lock_group(&mut self, group: &str) -> Option<MutexGuard<'a, ()>> {
         let call = self.call;
-        let Turns { hasher, turns } = &call.app.bus.turns;
-        let turn = &turns[hasher.hash_one(group) as usize % TURNS];
+        let GroupLocks { hasher, turns } = &call.app.bus.group_locks;
+        let turn = &turns[hasher.hash_one(group) as usize % GROUP_LOCKS];
         timeout_at(self.until, turn.lock()).await.ok()
     }
 }
 
 /// Returns the request's target: the group in its path, or the changes that its query selects. The route has validated
 /// both.
-fn follower(call: &Call) -> Result<Follower, Problem> {
+fn follower(call: &Call) -> Result<GetFollowerTopics, Problem> {
     if call.operation.path.contains("{group}") {
-        return Ok(Follower::Queue(Queue::group(call.name("group")?)));
+        return Ok(GetFollowerTopics::Queue(Queue::group(call.name("group")?)));
     }
     let params = call.params()?;
     let kinds = |list: &str| list.split(',').filter_map(ChangeKind::named).collect();
-    Ok(Follower::Feed(Wanted {
+    Ok(GetFollowerTopics::Feed(ChangeSelector {
         room: params.get("room").map(str::to_owned),
         events: params.get("events").map(kinds),
     }))
 }
 
 /// Returns the options for a follow-up read of the same request: from this node's state, with a new deadline.
-pub(crate) fn locally(call: &Call) -> Result<ReadIntent, Problem> {
+pub(crate) fn local_read_intent(call: &Call) -> Result<ReadIntent, Problem> {
     let mut intent = call.read_intent(&call.params()?)?;
     intent.options.level = Level::Local;
     Ok(intent)

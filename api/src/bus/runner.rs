@@ -13,12 +13,12 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::driver;
 use crate::app::App;
 use crate::feed;
-use crate::push::ask_from;
+use crate::push::query_at_least;
 use crate::replica::{Level, RaftState};
 
 /// How often the node checks whether it is the leader. With this polling, only writes that change a hook need to wake
 /// the task.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 struct Running {
     rev: Revision,
@@ -37,7 +37,7 @@ pub(crate) async fn run(app: Weak<App>) {
             biased;
             () = &mut shutdown => return,
             Ok(()) = hints.changed() => is_stale = true,
-            () = sleep(LOOK_EVERY) => {}
+            () = sleep(POLL_INTERVAL) => {}
         }
         let Some(app) = app.upgrade() else { return };
         let status = app.replica.status();
@@ -53,15 +53,15 @@ pub(crate) async fn run(app: Weak<App>) {
             continue;
         }
         // A local read is enough: a new leader that is still applying entries gets a hint for each later change.
-        match ask_from(&app, ListRunningHooks, Level::Local, None).await {
-            Ok(hooks) => (running, is_stale) = (follow(&app, term, running, hooks), false),
+        match query_at_least(&app, ListRunningHooks, Level::Local, None).await {
+            Ok(hooks) => (running, is_stale) = (reconcile(&app, term, running, hooks), false),
             Err(error) => tracing::debug!(%error, "failed to list hooks, retrying"),
         }
     }
 }
 
 /// Starts drivers for new and changed hooks. The drivers of hooks that are not listed are dropped, which stops them.
-fn follow(
+fn reconcile(
     app: &Arc<App>,
     term: u64,
     mut before: HashMap<String, Running>,

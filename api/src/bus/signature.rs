@@ -10,7 +10,7 @@ const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
 const SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
 
 /// Formats the secret as the receivers' libraries expect it.
-pub(crate) fn shown_secret(secret: &[u8]) -> String {
+pub(crate) fn format_secret(secret: &[u8]) -> String {
     format!("whsec_{}", STANDARD.encode(secret))
 }
 
@@ -47,7 +47,7 @@ mod tests {
     fn a_signature_is_the_one_that_another_implementation_makes() {
         let secret: Vec<u8> = (0..32).collect();
         assert_eq!(
-            shown_secret(&secret),
+            format_secret(&secret),
             "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
         );
         let headers = Signer::new(&secret).headers("msg_7_1-1-9", 1_767_225_600, r#"{"text":"Grüße"}"#.as_bytes());

@@ -3,8 +3,8 @@
 
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
-use crate::json::free::FreeObject;
-use crate::json::scan::{Outline, Part};
+use crate::json::free::CanonicalObject;
+use crate::json::scan::{JsonSlice, Outline};
 use crate::problem::Problem;
 use crate::{json, percent};
 
@@ -16,16 +16,16 @@ pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
         None => canonical(body)?,
     };
     let outline = Outline::of(&payload);
-    let [text, blocks, attachments] = fields(outline.whole(), ["text", "blocks", "attachments"]);
+    let [text, blocks, attachments] = fields(outline.root(), ["text", "blocks", "attachments"]);
     if !(matches!(text.text, "" | "null") || text.text.starts_with('"')) {
         return Err(Problem::bad_request("text must be a string"));
     }
     let mut lines = Lines {
-        summary: words(text),
+        summary: plain_text(text),
         all: String::new(),
     };
     lines.blocks(blocks);
-    each(attachments).for_each(|attachment| lines.attachment(attachment));
+    elements(attachments).for_each(|attachment| lines.attachment(attachment));
     let mut text = lines.all;
     if !lines.summary.trim().is_empty() {
         text = lines.summary + "\n" + &text;
@@ -40,7 +40,7 @@ pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
 }
 
 fn canonical(body: &[u8]) -> Result<String, Problem> {
-    let payload: FreeObject<{ usize::MAX }> = serde_json::from_slice(body)
+    let payload: CanonicalObject<{ usize::MAX }> = serde_json::from_slice(body)
         .map_err(|error| Problem::bad_request(format!("failed to read the JSON body: {error}")))?;
     Ok(payload.0.0.unwrap_or_default())
 }
@@ -53,7 +53,7 @@ fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
     let plain = body
         .strip_prefix(b"payload=")
         .and_then(|rest| str::from_utf8(rest).ok());
-    if let Some(plain) = plain.filter(|plain| json::object::<serde::de::IgnoredAny>(plain).is_ok()) {
+    if let Some(plain) = plain.filter(|plain| json::parse_object::<serde::de::IgnoredAny>(plain).is_ok()) {
         return Ok(Some(plain.to_owned()));
     }
     let mut fields = body.split(|byte| *byte == b'&');
@@ -70,13 +70,13 @@ fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
 }
 
 /// Returns the elements of a list, or nothing for any other value.
-fn each(list: Part<'_>) -> impl Iterator<Item = Part<'_>> {
+fn elements(list: JsonSlice<'_>) -> impl Iterator<Item = JsonSlice<'_>> {
     list.children().take_while(move |_| list.text.starts_with('['))
 }
 
 /// Returns the values of the named fields. They are empty if `object` is not an object.
-fn fields<'a, const N: usize>(object: Part<'a>, names: [&str; N]) -> [Part<'a>; N] {
-    let mut values = [Part::default(); N];
+fn fields<'a, const N: usize>(object: JsonSlice<'a>, names: [&str; N]) -> [JsonSlice<'a>; N] {
+    let mut values = [JsonSlice::default(); N];
     let mut children = object.children().take_while(|_| object.text.starts_with('{'));
     while let (Some(key), Some(value)) = (children.next(), children.next()) {
         if let Some(place) = names.iter().position(|name| **name == key.text[1..key.text.len() - 1]) {
@@ -86,7 +86,7 @@ fn fields<'a, const N: usize>(object: Part<'a>, names: [&str; N]) -> [Part<'a>; 
     values
 }
 
-fn string(value: Part<'_>) -> Option<String> {
+fn string(value: JsonSlice<'_>) -> Option<String> {
     value
         .text
         .starts_with('"')
@@ -112,12 +112,12 @@ impl Lines {
         self.all.extend([line.as_str(), "\n"]);
     }
 
-    fn text(&mut self, text: Part<'_>) {
-        self.push(words(text));
+    fn text(&mut self, text: JsonSlice<'_>) {
+        self.push(plain_text(text));
     }
 
-    fn pair(&mut self, first: Part<'_>, between: &str, second: Part<'_>) {
-        let (first, second) = (words(first), words(second));
+    fn pair(&mut self, first: JsonSlice<'_>, between: &str, second: JsonSlice<'_>) {
+        let (first, second) = (plain_text(first), plain_text(second));
         let between = if first.is_empty() || second.is_empty() {
             ""
         } else {
@@ -126,23 +126,23 @@ impl Lines {
         self.push(first + between + &second);
     }
 
-    fn blocks(&mut self, blocks: Part<'_>) {
-        for block in each(blocks).filter(|block| block.text.starts_with('{')) {
+    fn blocks(&mut self, blocks: JsonSlice<'_>) {
+        for block in elements(blocks).filter(|block| block.text.starts_with('{')) {
             let names = ["type", "text", "url", "fields", "alt_text", "image_url", "elements"];
-            let [type_, text, url, own_fields, alt_text, image_url, elements] = fields(block, names);
+            let [type_, text, url, own_fields, alt_text, image_url, children] = fields(block, names);
             if let Some("rich_text_section" | "rich_text_quote" | "rich_text_preformatted") = string(type_).as_deref() {
-                self.push(each(elements).map(rich_text).collect());
+                self.push(elements(children).map(rich_text).collect());
                 continue;
             }
             self.pair(text, " ", url);
-            each(own_fields).for_each(|field| self.text(field));
+            elements(own_fields).for_each(|field| self.text(field));
             self.pair(alt_text, " ", image_url);
             // The canonical form limits the nesting depth, and with it this recursion.
-            self.blocks(elements);
+            self.blocks(children);
         }
     }
 
-    fn attachment(&mut self, attachment: Part<'_>) {
+    fn attachment(&mut self, attachment: JsonSlice<'_>) {
         let before = self.all.len();
         let [pretext, author, title, link, text] =
             fields(attachment, ["pretext", "author_name", "title", "title_link", "text"]);
@@ -152,7 +152,7 @@ impl Lines {
         self.text(author);
         self.pair(title, " ", link);
         self.text(text);
-        for [title, value] in each(own_fields).map(|field| fields(field, ["title", "value"])) {
+        for [title, value] in elements(own_fields).map(|field| fields(field, ["title", "value"])) {
             self.pair(title, ": ", value);
         }
         self.blocks(blocks);
@@ -165,17 +165,17 @@ impl Lines {
 }
 
 /// Returns the plain text of a string, a number, or a Slack text object.
-fn words(text: Part<'_>) -> String {
+fn plain_text(text: JsonSlice<'_>) -> String {
     match text.text.bytes().next() {
         Some(b'"') => without_markup(&string(text).unwrap_or_default()),
         Some(b'-' | b'0'..=b'9') => text.text.to_owned(),
-        Some(b'{') => words(fields(text, ["text"])[0]),
+        Some(b'{') => plain_text(fields(text, ["text"])[0]),
         _ => String::new(),
     }
 }
 
 /// Returns the text of one rich text element. Rich text has no markup.
-fn rich_text(piece: Part<'_>) -> String {
+fn rich_text(piece: JsonSlice<'_>) -> String {
     match fields(piece, ["text", "url", "name"]).map(string) {
         [Some(label), Some(url), _] => format!("{label} ({url})"),
         [Some(text), ..] | [_, Some(text), _] => text,

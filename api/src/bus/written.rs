@@ -1,7 +1,7 @@
 //! Encodes changes as JSON for the change feed, deliveries, dead letters and hooks. The output has the format of
 //! `wire::BusChange`, but the data is encoded only once, in the same way as for streams.
 
-use quorate_state_machine::changes::{Content, Shown};
+use quorate_state_machine::changes::{ChangeView, Content};
 use quorate_state_machine::{Revision, RoomChangeBody};
 use serde_json::json;
 
@@ -11,22 +11,22 @@ use crate::{shown, sse};
 
 impl Object {
     /// Adds the fields of a change.
-    pub(crate) fn change(self, change: Shown) -> Self {
+    pub(crate) fn change(self, change: ChangeView) -> Self {
         self.field("event", &change.item.kind.name()).rest_of(change)
     }
 
-    fn rest_of(self, Shown { item, room, content }: Shown) -> Self {
+    fn rest_of(self, ChangeView { item, room, content }: ChangeView) -> Self {
         let data = data(item.position.revision, room.as_deref().unwrap_or_default(), content);
         self.field("position", &item.position.to_string())
             .optional("room", room)
             .optional("gone", data.is_none().then_some(true))
-            .written("data", data.as_deref().unwrap_or(b"{}"))
+            .encoded("data", data.as_deref().unwrap_or(b"{}"))
     }
 }
 
 /// Encodes the body that a hook posts, a `wire::HookEvent`. Only messages record when they changed, so other events get
 /// the time of sending.
-pub(super) fn hook_event(change: Shown, now_ms: u64) -> Vec<u8> {
+pub(super) fn hook_event(change: ChangeView, now_ms: u64) -> Vec<u8> {
     let at_ms = match &change.content {
         Content::InRoom(RoomChangeBody::Message(message)) => Some(message.sent_at_ms),
         Content::InRoom(RoomChangeBody::Edited(message)) => message.edited_at_ms,
@@ -37,20 +37,20 @@ pub(super) fn hook_event(change: Shown, now_ms: u64) -> Vec<u8> {
         .field("type", &change.item.kind.name())
         .field("timestamp", &format_ms(at_ms.unwrap_or(now_ms)))
         .rest_of(change)
-        .end()
+        .finish()
 }
 
 /// Encodes the `data` field. Returns `None` if the content is gone.
 fn data(rev: Revision, room: &str, content: Content) -> Option<Vec<u8>> {
     let data = match content {
-        Content::InRoom(body) => return sse::told(room, rev, body).map(|(_, data)| data),
-        Content::User(user) => return Some(shown::user(*user).end()),
+        Content::InRoom(body) => return sse::encode_change(room, rev, body).map(|(_, data)| data),
+        Content::User(user) => return Some(shown::user(*user).finish()),
         Content::Record(record) => {
             let object = Object::default()
                 .field("collection", &record.collection)
                 .field("key", &record.key)
                 .field("rev", &record.rev.0);
-            return Some(object.written("value", record.value.as_bytes()).end());
+            return Some(object.encoded("value", record.value.as_bytes()).finish());
         }
         Content::Gone => return None,
         Content::RoomDeleted(id) => json!({"room": room, "room_id": id.0}),

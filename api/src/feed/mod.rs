@@ -28,19 +28,19 @@ use futures::future::BoxFuture;
 use outlet::Outlet;
 use quorate_state_machine::audit::Origin;
 use quorate_state_machine::{Caller, Code, GetChanges, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
-use ring::{Chunk, Look, Page, Piece};
-use tails::Follower;
+use ring::{Chunk, Lookup, Page, Piece};
+use tails::TailHandle;
 use tokio::time::Instant;
 
 use crate::app::App;
 use crate::asking::position_of;
 use crate::budget::{Events, LARGE_BYTES, Share};
-use crate::caller_turns::Turn;
-use crate::long_work::aside;
-use crate::places::Place;
+use crate::caller_turns::WorkPermit;
+use crate::long_work::run_blocking;
+use crate::places::Permit;
 use crate::rate_key::RateKey;
 use crate::replica::{Level, ReadOptions, ReplicaError};
-use crate::revocation::revoked;
+use crate::revocation::session_ended;
 use crate::sse;
 
 /// The number of items in the first query, when their size is still unknown.
@@ -71,7 +71,7 @@ pub(crate) struct Feed {
     /// The position of the state when the stream was opened.
     pub(crate) opened: Position,
     /// Counts against [`crate::Limits::streams_max`] for as long as the feed runs.
-    pub(crate) place: Place,
+    pub(crate) permit: Permit,
 }
 
 /// Why a stream ends.
@@ -95,7 +95,7 @@ impl Feed {
             self.app.metrics.events_delivered.clone(),
         );
         tokio::spawn(async move {
-            let _place = self.place;
+            let _place = self.permit;
             let (position, after_seq) = match self.cursor {
                 RoomCursor::After(position) => (position, None),
                 RoomCursor::AfterSeq(seq) => (self.opened, Some(seq)),
@@ -109,7 +109,7 @@ impl Feed {
                 rate_key: self.rate_key,
                 bookmarked: None,
                 items: FIRST_ITEMS,
-                shutdown: end(&self.app, &self.caller),
+                shutdown: shutdown_or_revoked(&self.app, &self.caller),
                 room_id: self.room_id,
                 follower: self
                     .app
@@ -119,10 +119,10 @@ impl Feed {
                 room: self.room,
                 caller: self.caller,
                 origin: self.origin,
-                is_told: false,
+                is_audited: false,
             };
             let Err(end) = run.follow(first).await;
-            if let Some(frame) = run.last_words(end) {
+            if let Some(frame) = run.final_frame(end) {
                 // The reader may have disconnected.
                 let _ = last.send(frame);
             }
@@ -143,8 +143,8 @@ pub(crate) fn shutdown(app: &App) -> BoxFuture<'static, ()> {
 }
 
 /// Returns a future that completes when the node shuts down or the caller's session ends.
-pub(crate) fn end(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
-    let (shutdown, revoked) = (shutdown(app), revoked(app, caller));
+pub(crate) fn shutdown_or_revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
+    let (shutdown, revoked) = (shutdown(app), session_ended(app, caller));
     Box::pin(async move {
         tokio::select! {
             () = shutdown => {}
@@ -161,12 +161,12 @@ struct Run {
     app: Arc<App>,
     room: String,
     room_id: RoomId,
-    follower: Follower,
+    follower: TailHandle,
     caller: Caller,
     rate_key: Option<RateKey>,
     origin: Origin,
     /// Whether the audit has recorded that this reader has access only as an admin.
-    is_told: bool,
+    is_audited: bool,
     /// The position up to which all events are in the outlet.
     position: Position,
     /// If set, the replay of the messages after this seq has not begun, and `position` is where the stream was opened.
@@ -183,7 +183,7 @@ struct Run {
 
 /// A reader's progress after a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stands {
+enum Progress {
     /// There may be more changes, so the reader checks again immediately.
     Behind,
     CaughtUp,
@@ -192,7 +192,7 @@ enum Stands {
 }
 
 /// The result of a query.
-enum Found {
+enum QueryResult {
     Changes(RoomChanges),
     TooLarge,
     /// The node is temporarily unable to answer.
@@ -215,9 +215,9 @@ impl Run {
             // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
             hints.mark_unchanged();
             let until = match self.step().await? {
-                Stands::Behind => continue,
-                Stands::CaughtUp => self.bookmark_due(),
-                Stands::Unknown => Instant::now() + RETRY_AFTER,
+                Progress::Behind => continue,
+                Progress::CaughtUp => self.bookmark_due(),
+                Progress::Unknown => Instant::now() + RETRY_AFTER,
             };
             tokio::select! {
                 hint = hints.changed() => hint.map_err(|_| End::Silent)?,
@@ -229,67 +229,67 @@ impl Run {
     }
 
     /// Delivers the next changes, if there are any.
-    async fn step(&mut self) -> Result<Stands, End> {
+    async fn step(&mut self) -> Result<Progress, End> {
         if self.after_seq.is_some() {
             return self.catch_up().await;
         }
         let is_due = self.bookmarked.is_some() && Instant::now() >= self.bookmark_due();
-        let look = match self.follower.look(self.position) {
-            Look::Pieces { .. } if is_due => Look::Nothing,
+        let look = match self.follower.lookup(self.position) {
+            Lookup::Pieces { .. } if is_due => Lookup::UpToDate,
             look => look,
         };
         match look {
-            Look::Pieces { pieces, next } => {
+            Lookup::Pieces { pieces, next } => {
                 // Check even if there are no pieces, because losing access must end the stream.
                 if !self.may_read().await? {
-                    return Ok(Stands::Unknown);
+                    return Ok(Progress::Unknown);
                 }
                 self.is_behind = false;
                 self.deliver_or_catch_up(pieces, next, true, Events::Shared).await
             }
             // A reader that is behind needs changes that no other reader wants.
             _ if self.is_behind => self.step_alone().await,
-            Look::Elsewhere => self.step_alone().await,
-            Look::Ask => self.step_for_all(false).await,
+            Lookup::OutOfRange => self.step_alone().await,
+            Lookup::Stale => self.step_for_all(false).await,
             // A bookmark must reflect the current state, so query it first.
             _ if is_due => self.step_for_all(true).await,
-            Look::Nothing => self.deliver(Vec::new(), self.position, false, None).await,
+            Lookup::UpToDate => self.deliver(Vec::new(), self.position, false, None).await,
         }
     }
 
     /// Queries the state for the changes after this reader's position, bypassing the tail. There are usually few.
-    async fn step_alone(&mut self) -> Result<Stands, End> {
-        self.app.turns.pace().await;
+    async fn step_alone(&mut self) -> Result<Progress, End> {
+        self.app.long_work.pace().await;
         let after = RoomCursor::After(self.position);
         match self.query(after, self.items, LARGE_BYTES).await? {
-            Found::Changes(changes) => self.deliver_small(changes).await,
-            Found::TooLarge => self.catch_up().await,
-            Found::Unknown => Ok(Stands::Unknown),
+            QueryResult::Changes(changes) => self.deliver_small(changes).await,
+            QueryResult::TooLarge => self.catch_up().await,
+            QueryResult::Unknown => Ok(Progress::Unknown),
         }
     }
 
     /// Like `step_alone`, as a large step. The future is boxed, so that a stream that is up to date needs no memory for
     /// it.
-    fn catch_up(&mut self) -> BoxFuture<'_, Result<Stands, End>> {
+    fn catch_up(&mut self) -> BoxFuture<'_, Result<Progress, End>> {
         Box::pin(async move {
             self.flush().await?;
-            let turn = self.backlog_turn().await?;
+            let turn = self.backlog_permit().await?;
             let after = self.after_seq.map(RoomCursor::AfterSeq);
             let after = after.unwrap_or(RoomCursor::After(self.position));
-            let Some(page) = aside(self.read_large(after, self.items)).await? else {
-                return Ok(Stands::Unknown);
+            let Some(page) = run_blocking(self.read_large(after, self.items)).await? else {
+                return Ok(Progress::Unknown);
             };
-            let (pieces, next, more) = self.own(page);
-            let share = self.app.answers.hold(&self.rate_key, bytes_of(&pieces));
+            let (pieces, next, more) = self.take_page(page);
+            let share = self.app.responses.hold(&self.rate_key, bytes_of(&pieces));
             drop(turn);
             self.deliver(pieces, next, more, Some(share)).await
         })
     }
 
     /// Waits for a permit for a large step, and keeps the stream alive meanwhile.
-    async fn backlog_turn(&mut self) -> Result<Turn, End> {
+    async fn backlog_permit(&mut self) -> Result<WorkPermit, End> {
         let (app, caller) = (Arc::clone(&self.app), self.rate_key.clone());
-        let mut turn = pin!(app.turns.of_backlog(&caller, &app.answers));
+        let mut turn = pin!(app.long_work.acquire_for_backlog(&caller, &app.responses));
         loop {
             let due = self.bookmark_due();
             tokio::select! {
@@ -315,9 +315,9 @@ impl Run {
         let mut changes = loop {
             let bytes_max = if limit > 1 { ROWS_BYTES_MAX } else { usize::MAX };
             match self.query(after, limit, bytes_max).await? {
-                Found::Changes(changes) => break changes,
-                Found::TooLarge => limit = limit.div_ceil(8),
-                Found::Unknown => return Ok(None),
+                QueryResult::Changes(changes) => break changes,
+                QueryResult::TooLarge => limit = limit.div_ceil(8),
+                QueryResult::Unknown => return Ok(None),
             }
         };
         // A query after a seq returns only messages. Stop at the position where the stream was opened, because later
@@ -327,49 +327,58 @@ impl Run {
             changes.items.retain(|item| item.position.revision <= opened.revision);
             (changes.next, changes.more) = (opened, true);
         }
-        Ok(Some(self.write(changes)))
+        Ok(Some(self.encode(changes)))
     }
 
     /// Extends the tail from the state and delivers the part that is new to this reader. Skips the query if another
     /// reader has just made it, unless `must` is set.
-    async fn step_for_all(&mut self, must: bool) -> Result<Stands, End> {
+    async fn step_for_all(&mut self, must: bool) -> Result<Progress, End> {
         let tail = self.follower.tail();
-        let turn = tail.turn().await;
-        if !must && self.follower.look(self.position) != Look::Ask {
-            return Ok(Stands::Behind);
+        let turn = tail.lock_query().await;
+        if !must && self.follower.lookup(self.position) != Lookup::Stale {
+            return Ok(Progress::Behind);
         }
-        let (after, limit) = self.follower.question(self.position);
+        let (after, limit) = self.follower.next_query(self.position);
         let cursor = RoomCursor::After(after);
         let page = match self.query(cursor, limit, LARGE_BYTES).await? {
-            Found::Changes(changes) => Some(self.write(changes)),
-            Found::TooLarge => {
+            QueryResult::Changes(changes) => Some(self.encode(changes)),
+            QueryResult::TooLarge => {
                 // Do not wait for space in this caller's budget, because the other readers are waiting for this query.
                 let app = Arc::clone(&self.app);
-                let _turn = app.turns.of_tail().await;
-                Box::pin(aside(self.read_large(cursor, limit))).await?
+                let _turn = app.long_work.acquire_for_tail().await;
+                Box::pin(run_blocking(self.read_large(cursor, limit))).await?
             }
-            Found::Unknown => None,
+            QueryResult::Unknown => None,
         };
-        let Some(Page { written, next, more }) = page else {
-            return Ok(Stands::Unknown);
+        let Some(Page {
+            encoded: written,
+            next,
+            more,
+        }) = page
+        else {
+            return Ok(Progress::Unknown);
         };
         let mine = self.follower.extend(after, written, next, more, self.position);
         drop(turn);
         match mine {
             Some((pieces, next)) => self.deliver_or_catch_up(pieces, next, more, Events::Shared).await,
-            None => Ok(Stands::Behind),
+            None => Ok(Progress::Behind),
         }
     }
 
-    fn write(&self, changes: RoomChanges) -> Page {
+    fn encode(&self, changes: RoomChanges) -> Page {
         let page = ring::page(&self.room, changes);
-        self.app.metrics.events_encoded.inc_by(page.written.events as u64);
+        self.app.metrics.events_encoded.inc_by(page.encoded.events as u64);
         page
     }
 
     /// Unpacks a page that was read for this reader only, and updates the reader's progress.
-    fn own(&mut self, page: Page) -> (Vec<Piece>, Position, bool) {
-        let Page { written, next, more } = page;
+    fn take_page(&mut self, page: Page) -> (Vec<Piece>, Position, bool) {
+        let Page {
+            encoded: written,
+            next,
+            more,
+        } = page;
         self.items = written.items_next.unwrap_or(self.items);
         self.is_behind = more;
         (written.chunks.into_iter().map(Chunk::whole).collect(), next, more)
@@ -382,11 +391,11 @@ impl Run {
             return Ok(true);
         }
         let found = self.query(RoomCursor::Now, 1, usize::MAX).await?;
-        Ok(matches!(found, Found::Changes(_)))
+        Ok(matches!(found, QueryResult::Changes(_)))
     }
 
     /// Reads the next changes, unless they need more than `bytes_max` bytes of rows.
-    async fn query(&mut self, after: RoomCursor, limit: u32, bytes_max: usize) -> Result<Found, End> {
+    async fn query(&mut self, after: RoomCursor, limit: u32, bytes_max: usize) -> Result<QueryResult, End> {
         let changes = GetChanges {
             room: self.room.clone(),
             after,
@@ -399,23 +408,23 @@ impl Run {
             level: Level::Local,
             min_position: None,
         };
-        let answered = match self.app.ask_within(&self.caller, changes, options, bytes_max).await {
+        let answered = match self.app.query_limited(&self.caller, changes, options, bytes_max).await {
             Ok(Some(answered)) => answered,
-            Ok(None) => return Ok(Found::TooLarge),
+            Ok(None) => return Ok(QueryResult::TooLarge),
             Err(ReplicaError::NotReady(_) | ReplicaError::NoLeader | ReplicaError::Overloaded(_)) => {
-                return Ok(Found::Unknown);
+                return Ok(QueryResult::Unknown);
             }
             Err(_) => return Err(End::Silent),
         };
         // An admin may have left the room since the stream began, so check on every query.
-        self.is_told =
-            answered.as_admin && (self.is_told || self.app.note_stream(&self.caller, &self.origin, &self.room));
+        self.is_audited =
+            answered.as_admin && (self.is_audited || self.app.note_stream(&self.caller, &self.origin, &self.room));
         let state = position_of(&answered);
         match answered.answer {
             Ok(page) => {
                 // A room that was recreated with the same name is a different room.
                 if page.room == self.room_id {
-                    Ok(Found::Changes(page))
+                    Ok(QueryResult::Changes(page))
                 } else {
                     Err(End::Silent)
                 }
@@ -427,9 +436,9 @@ impl Run {
         }
     }
 
-    async fn deliver_small(&mut self, changes: RoomChanges) -> Result<Stands, End> {
-        let page = self.write(changes);
-        let (pieces, next, more) = self.own(page);
+    async fn deliver_small(&mut self, changes: RoomChanges) -> Result<Progress, End> {
+        let page = self.encode(changes);
+        let (pieces, next, more) = self.take_page(page);
         self.deliver_or_catch_up(pieces, next, more, Events::Own).await
     }
 
@@ -440,10 +449,10 @@ impl Run {
         next: Position,
         more: bool,
         events: Events,
-    ) -> Result<Stands, End> {
+    ) -> Result<Progress, End> {
         let (bytes, mut share) = (bytes_of(&pieces), None);
         if bytes > LARGE_BYTES {
-            share = self.app.answers.try_hold(&self.rate_key, bytes, events);
+            share = self.app.responses.try_hold(&self.rate_key, bytes, events);
             if share.is_none() {
                 drop(pieces);
                 return self.catch_up().await;
@@ -459,7 +468,7 @@ impl Run {
         next: Position,
         more: bool,
         share: Option<Share>,
-    ) -> Result<Stands, End> {
+    ) -> Result<Progress, End> {
         self.outlet.count_against(share);
         let is_last = pieces.last().is_some_and(|piece| piece.is_last);
         if !pieces.is_empty() {
@@ -478,7 +487,7 @@ impl Run {
             self.flush().await?;
         }
         self.outlet.count_against(None);
-        Ok(if more { Stands::Behind } else { Stands::CaughtUp })
+        Ok(if more { Progress::Behind } else { Progress::CaughtUp })
     }
 
     fn bookmark(&mut self, position: Position) {
@@ -508,7 +517,7 @@ impl Run {
     }
 
     /// Returns the final frame that explains why the stream ends, if that reason has one.
-    fn last_words(&self, end: End) -> Option<Bytes> {
+    fn final_frame(&self, end: End) -> Option<Bytes> {
         let mut frame = BytesMut::new();
         match end {
             End::Silent | End::Gone => return None,

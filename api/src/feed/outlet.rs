@@ -35,7 +35,7 @@ pub(crate) struct Outlet {
     sent: Option<Position>,
     /// The budget share of the large step that is being sent.
     share: Option<Arc<Share>>,
-    patience: Duration,
+    send_timeout: Duration,
     delivered: IntCounter,
 }
 
@@ -63,7 +63,7 @@ pub(crate) fn channel(patience: Duration, delivered: IntCounter) -> (Outlet, Bod
         buffered: None,
         sent: None,
         share: None,
-        patience,
+        send_timeout: patience,
         delivered,
     };
     let body = Body::from_stream(futures::stream::unfold((received, Some(last_received)), next_piece));
@@ -155,7 +155,7 @@ impl Outlet {
             Ok(()) => {}
             Err(TrySendError::Closed(_)) => return Err(End::Gone),
             Err(TrySendError::Full(frames)) => {
-                match tokio::time::timeout(self.patience, self.pieces.send(frames)).await {
+                match tokio::time::timeout(self.send_timeout, self.pieces.send(frames)).await {
                     Ok(Ok(())) => {}
                     Ok(Err(_closed)) => return Err(End::Gone),
                     Err(_elapsed) => return Err(End::Slow),

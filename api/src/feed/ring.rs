@@ -44,7 +44,9 @@ impl Chunk {
 
     /// Returns the part of the chunk that a reader at `position` has not received yet.
     fn after(&self, position: Position) -> Option<Piece> {
-        let seen = self.ends.partition_point(|(end, _)| place(*end) <= place(position));
+        let seen = self
+            .ends
+            .partition_point(|(end, _)| sort_key(*end) <= sort_key(position));
         let start = match seen.checked_sub(1) {
             Some(last_seen) => self.ends[last_seen].1,
             None => 0,
@@ -69,7 +71,7 @@ impl Chunk {
 
 /// The changes from one query, encoded as frames.
 #[derive(Debug, Default)]
-pub(super) struct Written {
+pub(super) struct EncodedChanges {
     pub(super) chunks: Vec<Chunk>,
     pub(super) events: usize,
     /// The number of items for the next query, estimated from the size of these.
@@ -80,7 +82,7 @@ pub(super) struct Written {
 
 /// An encoded page of changes.
 pub(super) struct Page {
-    pub(super) written: Written,
+    pub(super) encoded: EncodedChanges,
     /// The position up to which the page is complete.
     pub(super) next: Position,
     pub(super) more: bool,
@@ -90,22 +92,22 @@ pub(super) struct Page {
 pub(super) fn page(room: &str, changes: RoomChanges) -> Page {
     let RoomChanges { items, next, more, .. } = changes;
     let count = items.len();
-    let written = write_up_to(room, items, QUERY_BYTES);
+    let written = encode_up_to(room, items, QUERY_BYTES);
     let cut = written.chunks.last().filter(|_| written.events < count).map(Chunk::end);
     Page {
-        written,
+        encoded: written,
         next: cut.unwrap_or(next),
         more: more || cut.is_some(),
     }
 }
 
 #[cfg(test)]
-pub(super) fn write(room: &str, changes: Vec<RoomChange>) -> Written {
-    write_up_to(room, changes, usize::MAX)
+pub(super) fn encode(room: &str, changes: Vec<RoomChange>) -> EncodedChanges {
+    encode_up_to(room, changes, usize::MAX)
 }
 
-fn write_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> Written {
-    let mut written = Written::default();
+fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> EncodedChanges {
+    let mut written = EncodedChanges::default();
     let (mut frames, mut ends) = (BytesMut::new(), Vec::new());
     let mut bytes = 0;
     for change in changes {
@@ -146,26 +148,26 @@ fn chunk(frames: BytesMut, mut ends: Vec<(Position, usize)>, is_last: bool) -> C
 }
 
 /// Returns the sort key of a position within its epoch.
-fn place(position: Position) -> (Revision, u32) {
+fn sort_key(position: Position) -> (Revision, u32) {
     (position.revision, position.index)
 }
 
 /// Returns whether all changes of `revision` are at or before `position`.
 fn covers(position: Position, revision: Revision) -> bool {
-    place(position) >= (revision, Position::WHOLE)
+    sort_key(position) >= (revision, Position::WHOLE)
 }
 
 /// The result of checking the ring for a reader.
 #[derive(Debug, PartialEq)]
-pub(super) enum Look {
+pub(super) enum Lookup {
     /// The reader has every change that this node knows of.
-    Nothing,
+    UpToDate,
     /// These pieces are all the changes up to `next`.
     Pieces { pieces: Vec<Piece>, next: Position },
     /// The ring is out of date and must be extended from the state.
-    Ask,
+    Stale,
     /// The reader's position is outside the ring, so the reader must query the state itself.
-    Elsewhere,
+    OutOfRange,
 }
 
 #[derive(Debug)]
@@ -201,23 +203,23 @@ impl Ring {
     /// Returns what the ring has for a reader that had caught up at `position`. `told` is the room's latest revision
     /// that watchers were notified of. Pieces are returned only while no newer change is known, because that change
     /// could have redacted a cached text.
-    pub(super) fn look(&self, position: Position, told: Revision) -> Look {
+    pub(super) fn lookup(&self, position: Position, told: Revision) -> Lookup {
         let Some((from, to)) = self.span else {
-            return Look::Ask;
+            return Lookup::Stale;
         };
-        if (position.epoch, position.space) != (to.epoch, to.space) || place(position) < place(from) {
-            return Look::Elsewhere;
+        if (position.epoch, position.space) != (to.epoch, to.space) || sort_key(position) < sort_key(from) {
+            return Lookup::OutOfRange;
         }
-        if place(position) > place(to) && covers(position, told) {
-            return Look::Nothing;
+        if sort_key(position) > sort_key(to) && covers(position, told) {
+            return Lookup::UpToDate;
         }
         if self.more || !covers(to, told) {
-            return Look::Ask;
+            return Lookup::Stale;
         }
-        if place(position) >= place(to) {
-            return Look::Nothing;
+        if sort_key(position) >= sort_key(to) {
+            return Lookup::UpToDate;
         }
-        Look::Pieces {
+        Lookup::Pieces {
             pieces: self.after(position),
             next: to,
         }
@@ -227,7 +229,7 @@ impl Ring {
     fn after(&self, position: Position) -> Vec<Piece> {
         let seen = self
             .chunks
-            .partition_point(|chunk| place(chunk.end()) <= place(position));
+            .partition_point(|chunk| sort_key(chunk.end()) <= sort_key(position));
         self.chunks
             .range(seen..)
             .filter_map(|chunk| chunk.after(position))
@@ -235,7 +237,7 @@ impl Ring {
     }
 
     /// Returns the start position and item limit of the query that a reader at `position` makes for all readers.
-    pub(super) fn question(&self, position: Position) -> (Position, u32) {
+    pub(super) fn next_query(&self, position: Position) -> (Position, u32) {
         (self.span.map_or(position, |(_, to)| to), self.items)
     }
 
@@ -247,7 +249,7 @@ impl Ring {
     pub(super) fn extend(
         &mut self,
         after: Position,
-        written: Written,
+        written: EncodedChanges,
         next: Position,
         more: bool,
         position: Position,
@@ -262,9 +264,9 @@ impl Ring {
         self.chunks.extend(written.chunks);
         self.span = Some((from, next));
         self.more = more;
-        let mine = (place(from)..=place(next)).contains(&place(position));
+        let mine = (sort_key(from)..=sort_key(next)).contains(&sort_key(position));
         let mine = mine.then(|| (self.after(position), next));
-        if place(position) > place(next) {
+        if sort_key(position) > sort_key(next) {
             self.clear(position);
             self.more = false;
         }
@@ -286,7 +288,7 @@ impl Ring {
     }
 
     /// Frees the cached chunks. Readers that are not at the ring's end must then query the state.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn evict(&mut self) {
         if let Some((_, to)) = self.span {
             self.clear(to);
         }

@@ -7,7 +7,7 @@ use prometheus::IntGauge;
 use quorate_state_machine::{Position, Revision, RoomId};
 use tokio::sync::watch;
 
-use super::ring::{Look, Piece, Ring, Written};
+use super::ring::{EncodedChanges, Lookup, Piece, Ring};
 use crate::metrics::Metrics;
 
 /// The maximum bytes of all tails. Beyond it, the tails of the longest-idle rooms are evicted, and readers that are
@@ -43,13 +43,13 @@ pub(crate) struct Tail {
     /// Held to read or update the ring, never across an await.
     ring: Mutex<Ring>,
     /// Held by the reader that queries the state for all readers. Never held while waiting for a socket.
-    asking: tokio::sync::Mutex<()>,
+    query_lock: tokio::sync::Mutex<()>,
     /// Subscribed before the first query, so that no change is missed in between.
     hints: watch::Receiver<u64>,
 }
 
 /// A reader's handle to a tail. The tail is dropped with its last reader.
-pub(crate) struct Follower {
+pub(crate) struct TailHandle {
     tails: Arc<Tails>,
     tail: Arc<Tail>,
 }
@@ -72,20 +72,20 @@ impl Tails {
     }
 
     /// Adds a reader to the room. `hints` is called only for the room's first reader.
-    pub(crate) fn follow(self: &Arc<Self>, room: RoomId, hints: impl FnOnce() -> watch::Receiver<u64>) -> Follower {
+    pub(crate) fn follow(self: &Arc<Self>, room: RoomId, hints: impl FnOnce() -> watch::Receiver<u64>) -> TailHandle {
         let mut rooms = self.rooms();
         let followed = rooms.followed.entry(room).or_insert_with(|| Followed {
             tail: Arc::new(Tail {
                 room,
                 ring: Mutex::default(),
-                asking: tokio::sync::Mutex::default(),
+                query_lock: tokio::sync::Mutex::default(),
                 hints: hints(),
             }),
             readers: 0,
             age: 0,
         });
         followed.readers += 1;
-        Follower {
+        TailHandle {
             tails: Arc::clone(self),
             tail: Arc::clone(&followed.tail),
         }
@@ -117,7 +117,7 @@ impl Tails {
         };
         rooms.bytes = rooms.bytes - before + after;
         rooms.touch(tail.room, after > 0);
-        while rooms.bytes > self.bytes_max && rooms.forget_oldest() {}
+        while rooms.bytes > self.bytes_max && rooms.evict_oldest() {}
         self.bytes.set(gauge(rooms.bytes));
         changed
     }
@@ -142,14 +142,14 @@ impl Rooms {
     }
 
     /// Evicts the least recently updated tail. Returns `false` if all tails are empty.
-    fn forget_oldest(&mut self) -> bool {
+    fn evict_oldest(&mut self) -> bool {
         let Some((_, room)) = self.by_age.pop_first() else {
             return false;
         };
         if let Some(followed) = self.followed.get(&room) {
             let mut ring = followed.tail.ring();
             self.bytes -= ring.bytes();
-            ring.forget();
+            ring.evict();
         }
         true
     }
@@ -161,40 +161,40 @@ impl Tail {
     }
 
     /// Waits for the exclusive right to query the state for all readers.
-    pub(super) async fn turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
-        self.asking.lock().await
+    pub(super) async fn lock_query(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.query_lock.lock().await
     }
 }
 
-impl Follower {
+impl TailHandle {
     pub(super) fn hints(&self) -> watch::Receiver<u64> {
         self.tail.hints.clone()
     }
 
     /// Returns the room's latest revision that this node was notified of.
-    pub(super) fn told(&self) -> Revision {
+    pub(super) fn notified_revision(&self) -> Revision {
         Revision(*self.tail.hints.borrow())
     }
 
-    pub(super) fn look(&self, position: Position) -> Look {
+    pub(super) fn lookup(&self, position: Position) -> Lookup {
         // Read the revision first, because the ring can only become newer in the meantime.
-        let told = self.told();
-        self.tail.ring().look(position, told)
+        let told = self.notified_revision();
+        self.tail.ring().lookup(position, told)
     }
 
     pub(super) fn tail(&self) -> Arc<Tail> {
         Arc::clone(&self.tail)
     }
 
-    pub(super) fn question(&self, position: Position) -> (Position, u32) {
-        self.tail.ring().question(position)
+    pub(super) fn next_query(&self, position: Position) -> (Position, u32) {
+        self.tail.ring().next_query(position)
     }
 
     /// See [`Ring::extend`].
     pub(super) fn extend(
         &self,
         after: Position,
-        written: Written,
+        written: EncodedChanges,
         next: Position,
         more: bool,
         position: Position,
@@ -204,7 +204,7 @@ impl Follower {
     }
 }
 
-impl Drop for Follower {
+impl Drop for TailHandle {
     fn drop(&mut self) {
         self.tails.leave(self.tail.room);
     }
@@ -216,15 +216,15 @@ mod tests {
     use super::*;
 
     /// Returns a reader of the room that has put `changes` changes into its tail.
-    fn fill(tails: &Arc<Tails>, room: u64, changes: u64) -> Follower {
+    fn fill(tails: &Arc<Tails>, room: u64, changes: u64) -> TailHandle {
         let follower = tails.follow(RoomId(room), || watch::channel(changes).1);
-        let written = super::super::ring::write("hall", room_changes(1..=changes));
+        let written = super::super::ring::encode("hall", room_changes(1..=changes));
         follower.extend(at(0), written, at(changes), false, at(0));
         follower
     }
 
-    fn kept(follower: &Follower) -> bool {
-        matches!(follower.look(at(0)), Look::Pieces { .. })
+    fn kept(follower: &TailHandle) -> bool {
+        matches!(follower.lookup(at(0)), Lookup::Pieces { .. })
     }
 
     #[test]
@@ -240,15 +240,19 @@ mod tests {
         // Make the first room the most recently updated.
         first.extend(
             at(10),
-            super::super::ring::write("hall", Vec::new()),
+            super::super::ring::encode("hall", Vec::new()),
             at(11),
             false,
             at(10),
         );
         let third = fill(&tails, 3, 10);
         assert_eq!([&first, &second, &third].map(kept), [true, false, true]);
-        assert_eq!(second.look(at(0)), Look::Elsewhere);
-        assert_eq!(second.look(at(10)), Look::Nothing, "a reader at the end is unaffected");
+        assert_eq!(second.lookup(at(0)), Lookup::OutOfRange);
+        assert_eq!(
+            second.lookup(at(10)),
+            Lookup::UpToDate,
+            "a reader at the end is unaffected"
+        );
         assert_eq!(usize::try_from(gauge.get()).unwrap(), 2 * one_room);
         // A tail lives as long as any of its readers.
         let again = tails.follow(RoomId(3), || unreachable!("the tail is already subscribed"));

@@ -13,7 +13,7 @@ use crate::params::number;
 
 /// The route that accepts links.
 pub(crate) const ROUTE: &str = "/v1/files/{file}";
-const GOOD_FOR_S: u64 = 15 * 60;
+const TTL_S: u64 = 15 * 60;
 
 pub(crate) struct Link {
     pub(crate) user: UserId,
@@ -25,7 +25,7 @@ pub(crate) struct Link {
 
 impl Link {
     pub(crate) fn new(key: &LinkKey, user: UserId) -> Self {
-        Self::signed(key, user, now_s() + GOOD_FOR_S)
+        Self::signed(key, user, now_s() + TTL_S)
     }
 
     fn signed(key: &LinkKey, user: UserId, expires_s: u64) -> Self {
@@ -49,7 +49,7 @@ impl Link {
         })
     }
 
-    pub(crate) fn is_good(&self, key: &LinkKey) -> bool {
+    pub(crate) fn is_valid(&self, key: &LinkKey) -> bool {
         let expected = Self::signed(key, self.user, self.expires_s).signature;
         constant_time::verify_slices_are_equal(&expected, &self.signature).is_ok() && self.left_s() > 0
     }
@@ -72,7 +72,7 @@ impl fmt::Display for Link {
 }
 
 /// Returns whether the request authenticates with a signed link.
-pub(crate) fn is_in(route: &str, query: Option<&str>) -> bool {
+pub(crate) fn is_link_request(route: &str, query: Option<&str>) -> bool {
     route == ROUTE
         && query
             .unwrap_or_default()

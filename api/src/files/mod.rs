@@ -11,31 +11,31 @@ mod unrecorded;
 use quorate_client::wire;
 use quorate_state_machine::files::{File, unpack};
 
-use self::pictures::Pictures;
-use self::shares::Shares;
+use self::pictures::Thumbnails;
+use self::shares::TransferSlots;
 use self::unrecorded::Unrecorded;
 use crate::config::Limits;
 
 /// The state that all file requests share.
 pub(crate) struct Files {
-    pub(crate) uploads: Shares,
-    pub(crate) downloads: Shares,
-    pub(crate) pictures: Pictures,
+    pub(crate) uploads: TransferSlots,
+    pub(crate) downloads: TransferSlots,
+    pub(crate) pictures: Thumbnails,
     pub(crate) unrecorded: Unrecorded,
 }
 
 impl Files {
     pub(crate) fn new(limits: &Limits) -> Self {
         Self {
-            uploads: Shares::of(limits.uploads_max, "uploads"),
-            downloads: Shares::of(limits.downloads_max, "downloads"),
-            pictures: Pictures::new(),
+            uploads: TransferSlots::of(limits.uploads_max, "uploads"),
+            downloads: TransferSlots::of(limits.downloads_max, "downloads"),
+            pictures: Thumbnails::new(),
             unrecorded: Unrecorded::new(),
         }
     }
 }
 
-pub(crate) fn shown(file: File) -> wire::File {
+pub(crate) fn view(file: File) -> wire::File {
     let (width, height) = file.pixels.unzip();
     wire::File {
         id: file.id.to_string(),
@@ -50,5 +50,5 @@ pub(crate) fn shown(file: File) -> wire::File {
 
 /// Returns a message's files. As with attributes, undecodable data is skipped so that it does not fail the whole page.
 pub(crate) fn of_message(packed: &[u8]) -> Vec<wire::File> {
-    unpack(packed).unwrap_or_default().into_iter().map(shown).collect()
+    unpack(packed).unwrap_or_default().into_iter().map(view).collect()
 }

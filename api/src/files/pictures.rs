@@ -20,7 +20,7 @@ use quorate_state_machine::{Code, FileId};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::shares::Share;
+use super::shares::TransferSlot;
 use crate::file_store::FileStore;
 use crate::problem::{Kind, Problem};
 
@@ -42,7 +42,7 @@ const AT_ONCE_MAX: usize = 4;
 /// cannot be interrupted, so it holds its permit until it finishes, and its result is cached for the next request.
 const TIME_MAX: Duration = Duration::from_secs(20);
 /// The size of the thumbnail cache. The least used entries are evicted.
-const KEPT_BYTES_MAX: u64 = 32 << 20;
+const CACHE_BYTES_MAX: u64 = 32 << 20;
 
 const TOO_LARGE: &str = "the picture is too large to be resized";
 const DAMAGED: &str = "the picture is damaged, or in a format that cannot be resized";
@@ -50,45 +50,45 @@ const DAMAGED: &str = "the picture is damaged, or in a format that cannot be res
 /// Width and height.
 pub(crate) type Size = (u32, u32);
 /// A thumbnail or the reason why none could be made. Failures are cached too, because they can be as expensive.
-type Made = Result<Smaller, &'static str>;
+type ThumbnailResult = Result<Thumbnail, &'static str>;
 
 #[derive(Clone)]
-pub(crate) struct Smaller {
+pub(crate) struct Thumbnail {
     pub(crate) bytes: Bytes,
     pub(crate) media_type: &'static str,
 }
 
-pub(crate) struct Pictures {
-    turns: Arc<Semaphore>,
-    kept: Arc<Cache<(FileId, Size), Made, ByBytes>>,
+pub(crate) struct Thumbnails {
+    permits: Arc<Semaphore>,
+    cache: Arc<Cache<(FileId, Size), ThumbnailResult, ByBytes>>,
 }
 
 #[derive(Clone)]
 struct ByBytes;
 
-impl Weighter<(FileId, Size), Made> for ByBytes {
-    fn weight(&self, _: &(FileId, Size), made: &Made) -> u64 {
+impl Weighter<(FileId, Size), ThumbnailResult> for ByBytes {
+    fn weight(&self, _: &(FileId, Size), made: &ThumbnailResult) -> u64 {
         256 + made.as_ref().map_or(0, |smaller| smaller.bytes.len() as u64)
     }
 }
 
-impl Pictures {
+impl Thumbnails {
     pub(super) fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         Self {
-            turns: Arc::new(Semaphore::new((cores / 4).clamp(1, AT_ONCE_MAX))),
-            kept: Arc::new(Cache::with_weighter(128, KEPT_BYTES_MAX, ByBytes)),
+            permits: Arc::new(Semaphore::new((cores / 4).clamp(1, AT_ONCE_MAX))),
+            cache: Arc::new(Cache::with_weighter(128, CACHE_BYTES_MAX, ByBytes)),
         }
     }
 
     /// Returns a thumbnail that fits in `frame`, or `None` if the original already fits.
-    pub(crate) async fn smaller(
+    pub(crate) async fn thumbnail(
         &self,
         store: &dyn FileStore,
         file: &File,
         frame: Size,
-        share: &Share,
-    ) -> Result<Option<Smaller>, Problem> {
+        share: &TransferSlot,
+    ) -> Result<Option<Thumbnail>, Problem> {
         let invalid = |why: &str| Problem::new(Kind::Refused(Code::Invalid), why);
         let format =
             format_of(&file.media_type).ok_or_else(|| invalid("only JPEG, PNG, WebP and GIF can be resized"))?;
@@ -98,7 +98,7 @@ impl Pictures {
         if file.content.bytes > FILE_BYTES_MAX || file.pixels.is_some_and(is_huge) {
             return Err(invalid(TOO_LARGE));
         }
-        let made = match self.kept.get(&(file.id, frame)) {
+        let made = match self.cache.get(&(file.id, frame)) {
             Some(made) => made,
             None => timeout(TIME_MAX, self.make(store, file, format, frame, share))
                 .await
@@ -113,14 +113,14 @@ impl Pictures {
         file: &File,
         format: ImageFormat,
         frame: Size,
-        share: &Share,
-    ) -> Result<Made, Problem> {
-        let _first_of_the_user = share.line.lock().await;
-        let turn = Arc::clone(&self.turns)
+        share: &TransferSlot,
+    ) -> Result<ThumbnailResult, Problem> {
+        let _first_of_the_user = share.user_lock.lock().await;
+        let turn = Arc::clone(&self.permits)
             .acquire_owned()
             .await
             .expect("the semaphore is never closed");
-        let (kept, key) = (Arc::clone(&self.kept), (file.id, frame));
+        let (kept, key) = (Arc::clone(&self.cache), (file.id, frame));
         // Check the cache again, because all members of a room request a new picture at the same time.
         if let Some(made) = kept.get(&key) {
             return Ok(made);
@@ -151,18 +151,18 @@ pub(crate) fn size_of(head: &[u8], media_type: &str) -> Option<Size> {
         return Some((side(head.get(24..27)?), side(head.get(27..30)?)));
     }
     let (decoder, orientation) = open(Bytes::copy_from_slice(head), format, HEADER_BYTES_MAX).ok()?;
-    Some(turned(decoder.dimensions(), orientation))
+    Some(rotated(decoder.dimensions(), orientation))
 }
 
 /// Creates a thumbnail, from the first frame if the picture is animated. Metadata is not copied.
-fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
+fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> ThumbnailResult {
     let opening_bytes_max = match format {
         ImageFormat::Png => PNG_EXTRA_BYTES_MAX,
         _ => DECODED_BYTES_MAX,
     };
     // The JPEG decoder copies the file, so this buffer must be freed before decoding.
     let original = Bytes::from(original);
-    let (mut decoder, orientation) = open(original.clone(), format, opening_bytes_max).map_err(why_not)?;
+    let (mut decoder, orientation) = open(original.clone(), format, opening_bytes_max).map_err(error_message)?;
     let size = decoder.dimensions();
     if is_huge(size) {
         return Err(TOO_LARGE);
@@ -172,11 +172,11 @@ fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
     drop(original);
     if format == ImageFormat::Gif {
         // A frame may differ in size from the picture. It then needs its own buffer, plus a quarter for colour indexes.
-        decoder.set_limits(limits(left / 5 * 4)).map_err(why_not)?;
+        decoder.set_limits(limits(left / 5 * 4)).map_err(error_message)?;
     }
-    let mut picture = DynamicImage::from_decoder(decoder).map_err(why_not)?;
+    let mut picture = DynamicImage::from_decoder(decoder).map_err(error_message)?;
     // Rotate after shrinking, when the picture is small.
-    let frame = turned(frame, orientation);
+    let frame = rotated(frame, orientation);
     if !fits(size, frame) {
         picture = picture.thumbnail(frame.0, frame.1);
     }
@@ -187,7 +187,7 @@ fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
     };
     let mut out = Cursor::new(Vec::new());
     picture.write_to(&mut out, format).map_err(|_| DAMAGED)?;
-    Ok(Smaller {
+    Ok(Thumbnail {
         bytes: out.into_inner().into_boxed_slice().into(),
         media_type: format.to_mime_type(),
     })
@@ -208,7 +208,7 @@ fn extra_bytes(original: &[u8], format: ImageFormat, decoder: &impl ImageDecoder
     }
 }
 
-fn why_not(error: ImageError) -> &'static str {
+fn error_message(error: ImageError) -> &'static str {
     match error {
         ImageError::Limits(_) => TOO_LARGE,
         _ => DAMAGED,
@@ -239,7 +239,7 @@ fn format_of(media_type: &str) -> Option<ImageFormat> {
         .find(|format| format.to_mime_type() == media_type)
 }
 
-fn turned((width, height): Size, orientation: Orientation) -> Size {
+fn rotated((width, height): Size, orientation: Orientation) -> Size {
     use Orientation::{Rotate90, Rotate90FlipH, Rotate270, Rotate270FlipH};
     match orientation {
         Rotate90 | Rotate270 | Rotate90FlipH | Rotate270FlipH => (height, width),

@@ -13,7 +13,7 @@ use http_range_header::parse_range_header;
 use super::link::Link;
 use super::sniff;
 use crate::problem::{Kind, Problem};
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::{percent, unseen};
 
 /// The content security policy. If a browser does treat a file as a document, it gets no origin and runs no scripts.
@@ -31,7 +31,7 @@ pub(crate) struct Served<'a> {
 
 impl Served<'_> {
     /// Returns the response without its body, and the byte range to send.
-    pub(crate) fn answer(&self, request: &Parts) -> Result<(Response, Range<u64>), Problem> {
+    pub(crate) fn response(&self, request: &Parts) -> Result<(Response, Range<u64>), Problem> {
         let tag = format!("\"{}\"", self.tag);
         let caching = match self.link {
             Some(link) => format!("private, max-age={}", link.left_s()),
@@ -43,12 +43,12 @@ impl Served<'_> {
                 .with(header::ETAG, value(&tag))
                 .with(header::CACHE_CONTROL, value(&caching))
         };
-        if is_known(request, &tag) {
+        if matches_if_none_match(request, &tag) {
             // Use a body of unknown length, so that no `Content-Length: 0` is added, which a cache might store.
             let nothing = Body::from_stream(futures::stream::empty::<std::io::Result<Vec<u8>>>());
             return Ok((begun(StatusCode::NOT_MODIFIED).map(|_| nothing), 0..0));
         }
-        let (response, range) = match self.part(request, &tag)? {
+        let (response, range) = match self.requested_range(request, &tag)? {
             None => (begun(StatusCode::OK), 0..self.bytes),
             Some(range) => {
                 let part = value(&format!("bytes {}-{}/{}", range.start, range.end - 1, self.bytes));
@@ -75,7 +75,7 @@ impl Served<'_> {
 
     /// Returns the requested range, or `None` for the whole file. Multiple ranges and a malformed header also give
     /// `None`.
-    fn part(&self, request: &Parts, tag: &str) -> Result<Option<Range<u64>>, Problem> {
+    fn requested_range(&self, request: &Parts, tag: &str) -> Result<Option<Range<u64>>, Problem> {
         let is_same = request.headers.get(header::IF_RANGE).is_none_or(|known| known == tag);
         let asked = request
             .headers
@@ -86,8 +86,11 @@ impl Served<'_> {
             return Ok(None);
         };
         let ranges = ranges.validate(self.bytes).map_err(|_| {
-            Problem::new(Kind::RangeNotSatisfiable, format!("the file has only {} bytes", self.bytes))
-                .with_header(header::CONTENT_RANGE, value(&format!("bytes */{}", self.bytes)))
+            Problem::new(
+                Kind::RangeNotSatisfiable,
+                format!("the file has only {} bytes", self.bytes),
+            )
+            .with_header(header::CONTENT_RANGE, value(&format!("bytes */{}", self.bytes)))
         })?;
         Ok(ranges.first().map(|range| *range.start()..*range.end() + 1))
     }
@@ -115,7 +118,7 @@ impl Served<'_> {
     }
 }
 
-fn is_known(request: &Parts, tag: &str) -> bool {
+fn matches_if_none_match(request: &Parts, tag: &str) -> bool {
     let lists = request.headers.get_all(header::IF_NONE_MATCH).iter();
     let mut tags = lists
         .filter_map(|list| list.to_str().ok())

@@ -7,19 +7,19 @@ use http::header::{self, HeaderName, HeaderValue};
 use http::request::Parts;
 use http::{HeaderMap, Method};
 
-use super::noted::{Noted, method_label};
+use super::noted::{AccessLog, method_label};
 use super::user_rate::USER_POLICY;
 use crate::app::App;
 use crate::header_names::{X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER};
-use crate::operation::Rule;
+use crate::operation::RouteKind;
 use crate::rate_limit::Verdict;
 use crate::{asking, headers, sign_in};
 
 const CREDENTIALS: [HeaderName; 2] = [header::AUTHORIZATION, X_USER];
 
-pub(super) struct Attended {
+pub(super) struct RequestMeta {
     pub(super) route: &'static str,
-    pub(super) rule: Rule,
+    pub(super) rule: RouteKind,
     method: Method,
     request_id: HeaderValue,
     caller: Option<HeaderValue>,
@@ -34,11 +34,11 @@ pub(super) struct Attended {
     pub(super) rate: Option<Verdict>,
 }
 
-impl Attended {
-    pub(super) fn of(parts: &Parts, route: &'static str, rule: Rule, rate: Option<Verdict>) -> Self {
+impl RequestMeta {
+    pub(super) fn of(parts: &Parts, route: &'static str, rule: RouteKind, rate: Option<Verdict>) -> Self {
         let level = match rule {
-            Rule::Read => level(parts.uri.query()),
-            Rule::Probe | Rule::Write(_) => None,
+            RouteKind::Read => level(parts.uri.query()),
+            RouteKind::Probe | RouteKind::Write(_) => None,
         };
         Self {
             route,
@@ -55,7 +55,7 @@ impl Attended {
             declared_bytes: declared_bytes(&parts.headers),
             expects_continue: parts.headers.contains_key(header::EXPECT),
             // A sign-in is usually refused for its password, not for a token.
-            has_token: !sign_in::is_one(route, rule) && headers::has_token(&parts.headers),
+            has_token: !sign_in::is_sign_in(route, rule) && headers::has_token(&parts.headers),
             rate,
         }
     }
@@ -74,7 +74,7 @@ impl Attended {
     }
 
     /// Adds the headers that every response has, including errors.
-    pub(super) fn finish(&self, app: &App, headers: &mut HeaderMap) {
+    pub(super) fn add_common_headers(&self, app: &App, headers: &mut HeaderMap) {
         let status = app.replica.status();
         headers.insert(X_REQUEST_ID, self.request_id.clone());
         headers.insert(X_NODE, HeaderValue::from(status.node));
@@ -84,7 +84,7 @@ impl Attended {
         );
         headers.insert(X_TERM, HeaderValue::from(status.term));
         if !headers.contains_key(X_POSITION) {
-            headers.insert(X_POSITION, asking::header(status.position));
+            headers.insert(X_POSITION, asking::position_header(status.position));
         }
         if let Some(level) = self.level
             && !headers.contains_key(X_LEVEL)
@@ -99,7 +99,7 @@ impl Attended {
     /// Records the request in the log and metrics. Message texts, passwords and error details, which may quote them,
     /// are never logged.
     pub(super) fn record(&self, app: &App, status: u16, took: Duration) {
-        let noted = Noted {
+        let noted = AccessLog {
             route: self.route,
             method: method_label(&self.method),
             status,
@@ -110,7 +110,7 @@ impl Attended {
             .caller
             .as_ref()
             .map_or("root", |caller| caller.to_str().unwrap_or("(not ASCII)"));
-        noted.note(app, id, caller);
+        noted.record(app, id, caller);
     }
 }
 

@@ -2,14 +2,14 @@
 
 use http::{HeaderMap, header};
 
-use crate::operation::BodyRule;
+use crate::operation::BodyKind;
 use crate::problem::{Kind, Problem};
 
-pub(super) fn check(headers: &HeaderMap, rule: BodyRule, is_empty: bool) -> Result<(), Problem> {
+pub(super) fn check(headers: &HeaderMap, rule: BodyKind, is_empty: bool) -> Result<(), Problem> {
     let wanted: &[&str] = match rule {
-        BodyRule::Unused | BodyRule::Streamed => return Ok(()),
-        BodyRule::Json | BodyRule::OptionalJson => &["application/json"],
-        BodyRule::MergePatch => &["application/merge-patch+json", "application/json"],
+        BodyKind::Unused | BodyKind::Streamed => return Ok(()),
+        BodyKind::Json | BodyKind::OptionalJson => &["application/json"],
+        BodyKind::MergePatch => &["application/merge-patch+json", "application/json"],
     };
     let refuse = || {
         let detail = format!("the body must be {} in UTF-8, not compressed", wanted.join(" or "));
@@ -20,7 +20,7 @@ pub(super) fn check(headers: &HeaderMap, rule: BodyRule, is_empty: bool) -> Resu
         .get(header::CONTENT_ENCODING)
         .is_some_and(|encoding| encoding != "identity");
     match (types.next(), types.next()) {
-        (None, _) if rule == BodyRule::OptionalJson && is_empty => Ok(()),
+        (None, _) if rule == BodyKind::OptionalJson && is_empty => Ok(()),
         (Some(value), None) if !compressed && value.to_str().is_ok_and(|value| is_media_type(value, wanted)) => Ok(()),
         _ => Err(refuse()),
     }

@@ -8,7 +8,7 @@ use http::Method;
 use crate::app::App;
 
 /// A finished request, as the metrics and the log record it.
-pub(crate) struct Noted {
+pub(crate) struct AccessLog {
     pub(crate) route: &'static str,
     /// One of a small fixed set, because it is a metric label.
     pub(crate) method: &'static str,
@@ -16,15 +16,15 @@ pub(crate) struct Noted {
     pub(crate) took: Duration,
 }
 
-impl Noted {
-    pub(crate) fn note(&self, app: &App, id: impl fmt::Display, caller: &str) {
+impl AccessLog {
+    pub(crate) fn record(&self, app: &App, id: impl fmt::Display, caller: &str) {
         let Self {
             route,
             method,
             status,
             took,
         } = *self;
-        app.metrics.answered(route, method, status, took);
+        app.metrics.record_response(route, method, status, took);
         let ms = took.as_secs_f64() * 1000.0;
         // Every 5xx is logged as a warning, including the 503 and 504 of a node without a leader. Health probes are
         // exempt, because they repeat constantly and 503 is a normal result for them.

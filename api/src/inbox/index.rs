@@ -8,33 +8,35 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use quorate_state_machine::journal::Touched;
-use quorate_state_machine::news::Step;
-use quorate_state_machine::{Activity, Audience, News, NewsBody, Position, Revision, RoomId, Steps, To, User, UserId};
+use quorate_state_machine::news::JournalStep;
+use quorate_state_machine::{
+    Activity, Audience, FeedEvent, FeedEventBody, JournalSteps, Position, Recipients, Revision, RoomId, User, UserId,
+};
 use tokio::sync::mpsc::error::TryRecvError;
 use tokio::sync::{Mutex, mpsc};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::written::{Written, written};
+use super::written::{EncodedEvent, encode};
 
 /// The maximum number of changes queued for one listener; a batch counts as one. A listener that is further behind
 /// queries the state.
 const STEPS_MAX: usize = 256;
 /// The maximum bytes queued for one listener. With the most listeners allowed, all stalled at different positions, the
 /// total is a few GiB. Usually listeners share these bytes.
-const EAR_BYTES_MAX: usize = 256 << 10;
+const QUEUE_BYTES_MAX: usize = 256 << 10;
 /// A larger change is not queued; listeners read it from the state in pages. The largest single event fits.
 const STEP_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of users and memberships in the index, at 20 to 100 bytes each. Beyond it, users who are not
 /// listening are evicted.
-const KNOWN_MAX: usize = 1 << 20;
-/// The weight of a user towards `KNOWN_MAX`, in addition to the user's memberships.
-const USER_COUNTS: usize = 8;
+const WEIGHT_MAX: usize = 1 << 20;
+/// The weight of a user towards `WEIGHT_MAX`, in addition to the user's memberships.
+const USER_WEIGHT: usize = 8;
 
 /// The node's index. The lock is held while the index reads new changes, so that no listener is added midway. `None` if
 /// no feed has been requested yet, or for a long time.
-pub(crate) type Inbox = Mutex<Option<Following>>;
+pub(crate) type Inbox = Mutex<Option<LiveIndex>>;
 
-pub(crate) struct Following {
+pub(crate) struct LiveIndex {
     pub(crate) index: Index,
     pub(super) used: Instant,
     pub(super) swept: Instant,
@@ -44,77 +46,77 @@ pub(crate) struct Following {
 
 /// The events of one change for one audience.
 #[derive(Clone)]
-pub(super) struct Told {
-    pub(super) events: Arc<Vec<Written>>,
+pub(super) struct EventBatch {
+    pub(super) events: Arc<Vec<EncodedEvent>>,
     bytes: usize,
     /// Whether the events are ephemeral, like typing: they have no position of their own and are not replayed.
-    pub(super) in_passing: bool,
+    pub(super) is_ephemeral: bool,
 }
 
 /// The receiving end of a listener's event queue.
-pub(super) struct Ear {
-    told: mpsc::Receiver<Told>,
+pub(super) struct EventReceiver {
+    channel: mpsc::Receiver<EventBatch>,
     /// The number of bytes in the queue.
     bytes: Arc<AtomicUsize>,
 }
 
-impl Ear {
+impl EventReceiver {
     /// Waits for the next batch. Returns `None` if the queue is closed.
-    pub(super) async fn hear(&mut self) -> Option<Told> {
-        let told = self.told.recv().await?;
+    pub(super) async fn recv(&mut self) -> Option<EventBatch> {
+        let told = self.channel.recv().await?;
         self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
         Some(told)
     }
 
-    pub(super) fn try_hear(&mut self) -> Result<Told, TryRecvError> {
-        let told = self.told.try_recv()?;
+    pub(super) fn try_recv(&mut self) -> Result<EventBatch, TryRecvError> {
+        let told = self.channel.try_recv()?;
         self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
         Ok(told)
     }
 }
 
 /// The sending end of a listener's event queue.
-struct Mouth {
-    told: mpsc::Sender<Told>,
+struct EventSender {
+    channel: mpsc::Sender<EventBatch>,
     bytes: Arc<AtomicUsize>,
 }
 
-impl Mouth {
+impl EventSender {
     /// Queues the batch. Returns `false` if the listener has disconnected or the batch does not fit.
-    fn tell(&self, told: &Told) -> bool {
+    fn try_send(&self, told: &EventBatch) -> bool {
         let waits = self.bytes.load(Ordering::Relaxed);
-        let fits = waits == 0 || waits + told.bytes <= EAR_BYTES_MAX;
+        let fits = waits == 0 || waits + told.bytes <= QUEUE_BYTES_MAX;
         if !fits || told.bytes > STEP_BYTES_MAX {
             return false;
         }
         self.bytes.fetch_add(told.bytes, Ordering::Relaxed);
-        self.told.try_send(told.clone()).is_ok()
+        self.channel.try_send(told.clone()).is_ok()
     }
 }
 
 pub(crate) struct Index {
     /// The position up to which all changes are in the index.
     pub(super) position: Position,
-    rooms: HashMap<RoomId, Active>,
-    users: HashMap<UserId, Known>,
+    rooms: HashMap<RoomId, LastActivity>,
+    users: HashMap<UserId, IndexedUser>,
     /// The members of each room who are listening.
     listeners: HashMap<RoomId, BTreeSet<UserId>>,
-    known: usize,
+    weight: usize,
 }
 
 /// The revisions of a room's latest message and latest change.
 #[derive(Debug, Clone, Copy)]
-struct Active {
+struct LastActivity {
     message: Revision,
     change: Revision,
 }
 
-struct Known {
+struct IndexedUser {
     /// The user's rooms, sorted by id.
     rooms: Arc<Vec<RoomId>>,
     /// The revision at which `rooms` was read. It may be ahead of the index's position at that time.
     seen: Revision,
-    ears: Vec<Mouth>,
+    senders: Vec<EventSender>,
 }
 
 impl Audience for Index {
@@ -123,7 +125,7 @@ impl Audience for Index {
     }
 
     fn has_user(&self, user: UserId) -> bool {
-        self.users.get(&user).is_some_and(|known| !known.ears.is_empty())
+        self.users.get(&user).is_some_and(|known| !known.senders.is_empty())
     }
 
     fn in_room(&self, room: RoomId) -> Vec<UserId> {
@@ -135,14 +137,14 @@ impl Index {
     pub(super) fn new(position: Position, rooms: impl IntoIterator<Item = Activity>) -> Self {
         let active = |activity: Activity| {
             let Activity { room, message, change } = activity;
-            (room, Active { message, change })
+            (room, LastActivity { message, change })
         };
         Self {
             position,
             rooms: rooms.into_iter().map(active).collect(),
             users: HashMap::new(),
             listeners: HashMap::new(),
-            known: 0,
+            weight: 0,
         }
     }
 
@@ -164,30 +166,37 @@ impl Index {
     }
 
     /// Adds a user and their rooms to the index. Returns `false` if there is no space for them.
-    pub(super) fn learn(&mut self, user: UserId, seen: Revision, mut rooms: Vec<RoomId>) -> bool {
+    pub(super) fn add_user(&mut self, user: UserId, seen: Revision, mut rooms: Vec<RoomId>) -> bool {
         rooms.sort_unstable();
-        let counts = rooms.len() + USER_COUNTS;
-        if self.known + counts > KNOWN_MAX {
+        let counts = rooms.len() + USER_WEIGHT;
+        if self.weight + counts > WEIGHT_MAX {
             self.sweep();
-            let idle = self.users.iter().filter(|(_, known)| known.ears.is_empty());
+            let idle = self.users.iter().filter(|(_, known)| known.senders.is_empty());
             for user in idle.map(|(user, _)| *user).collect::<Vec<_>>() {
-                self.forget(user);
+                self.remove_user(user);
             }
         }
-        if self.known + counts > KNOWN_MAX {
+        if self.weight + counts > WEIGHT_MAX {
             return false;
         }
-        self.known += counts;
+        self.weight += counts;
         let (rooms, ears) = (Arc::new(rooms), Vec::new());
-        self.users.insert(user, Known { rooms, seen, ears });
+        self.users.insert(
+            user,
+            IndexedUser {
+                rooms,
+                seen,
+                senders: ears,
+            },
+        );
         true
     }
 
     /// Removes the user and closes their queues, which makes their listeners catch up from the state.
-    fn forget(&mut self, user: UserId) {
+    fn remove_user(&mut self, user: UserId) {
         self.unlisten(user);
         if let Some(known) = self.users.remove(&user) {
-            self.known -= known.rooms.len() + USER_COUNTS;
+            self.weight -= known.rooms.len() + USER_WEIGHT;
         }
     }
 
@@ -196,10 +205,10 @@ impl Index {
         let mut deaf = Vec::new();
         let mut listens = false;
         for (user, known) in &mut self.users {
-            let had = !known.ears.is_empty();
-            known.ears.retain(|ear| !ear.told.is_closed());
-            listens |= !known.ears.is_empty();
-            if had && known.ears.is_empty() {
+            let had = !known.senders.is_empty();
+            known.senders.retain(|ear| !ear.channel.is_closed());
+            listens |= !known.senders.is_empty();
+            if had && known.senders.is_empty() {
                 deaf.push(*user);
             }
         }
@@ -210,26 +219,29 @@ impl Index {
     }
 
     /// Adds a listener for a user, who must already be in the index.
-    pub(super) fn listen(&mut self, user: UserId) -> Ear {
+    pub(super) fn listen(&mut self, user: UserId) -> EventReceiver {
         let (sender, receiver) = mpsc::channel(STEPS_MAX);
         let bytes = Arc::new(AtomicUsize::new(0));
         let known = self.users.get_mut(&user).expect("a user is added before listening");
-        known.ears.retain(|ear| !ear.told.is_closed());
-        known.ears.push(Mouth {
-            told: sender,
+        known.senders.retain(|ear| !ear.channel.is_closed());
+        known.senders.push(EventSender {
+            channel: sender,
             bytes: Arc::clone(&bytes),
         });
         for room in known.rooms.iter() {
             self.listeners.entry(*room).or_default().insert(user);
         }
-        Ear { told: receiver, bytes }
+        EventReceiver {
+            channel: receiver,
+            bytes,
+        }
     }
 
     fn unlisten(&mut self, user: UserId) {
         let Some(known) = self.users.get_mut(&user) else {
             return;
         };
-        known.ears.clear();
+        known.senders.clear();
         for room in Arc::clone(&known.rooms).iter() {
             self.drop_listener(*room, user);
         }
@@ -266,17 +278,17 @@ impl Index {
     }
 
     /// Applies the store's changes to the index and sends their events to the listeners.
-    pub(super) fn take(&mut self, found: Steps) {
+    pub(super) fn apply(&mut self, found: JournalSteps) {
         // Events carry current content, which may have been written after a user left. So users who leave later in the
         // journal must not get that room's events.
-        let Steps {
+        let JournalSteps {
             steps,
             mut leaving,
             next,
             ..
         } = found;
-        for Step { rev, touched, news } in steps {
-            self.note(rev, touched);
+        for JournalStep { rev, touched, news } in steps {
+            self.update(rev, touched);
             if let Touched::Left { room, user } = touched
                 && let Some(place) = leaving.iter().position(|left| *left == (room, user))
             {
@@ -284,29 +296,29 @@ impl Index {
             }
             // A change usually has one event for one audience.
             let mut news = news.into_iter().peekable();
-            let mut profile: Option<(Arc<User>, Written)> = None;
+            let mut profile: Option<(Arc<User>, EncodedEvent)> = None;
             while let Some(first) = news.next() {
                 let to = first.to;
                 let same = std::iter::from_fn(|| news.next_if(|next| next.to == to));
-                let write = |news: News| match (&news.body, &profile) {
+                let write = |news: FeedEvent| match (&news.body, &profile) {
                     // Encode a profile only once for all its listeners.
-                    (NewsBody::Profile(user), Some((same, written))) if Arc::ptr_eq(user, same) => {
+                    (FeedEventBody::Profile(user), Some((same, written))) if Arc::ptr_eq(user, same) => {
                         Some(written.clone())
                     }
-                    _ => written(news),
+                    _ => encode(news),
                 };
                 let user = match &first.body {
-                    NewsBody::Profile(user) => Some(Arc::clone(user)),
+                    FeedEventBody::Profile(user) => Some(Arc::clone(user)),
                     _ => None,
                 };
-                let events: Vec<Written> = std::iter::once(first).chain(same).filter_map(write).collect();
+                let events: Vec<EncodedEvent> = std::iter::once(first).chain(same).filter_map(write).collect();
                 profile = user.zip(events.first().cloned());
-                let told = Told {
+                let told = EventBatch {
                     bytes: events.iter().map(|event| event.data.len()).sum(),
                     events: Arc::new(events),
-                    in_passing: false,
+                    is_ephemeral: false,
                 };
-                self.tell(to, &told, &leaving);
+                self.emit(to, &told, &leaving);
             }
             if let Touched::RoomDeleted { room } = touched {
                 // Keep the room in its members' lists: a member who reconnects must also learn of the deletion, and
@@ -317,11 +329,11 @@ impl Index {
         self.position = next;
     }
 
-    fn note(&mut self, rev: Revision, touched: Touched) {
+    fn update(&mut self, rev: Revision, touched: Touched) {
         match touched {
             Touched::Messages { room, .. } => {
                 let (message, change) = (rev, rev);
-                self.rooms.insert(room, Active { message, change });
+                self.rooms.insert(room, LastActivity { message, change });
             }
             Touched::Room { room }
             | Touched::InRoom { room }
@@ -331,7 +343,10 @@ impl Index {
             | Touched::Unread { room, .. } => {
                 let (message, change) = (rev, rev);
                 // The first change of a new room creates its entry.
-                self.rooms.entry(room).or_insert(Active { message, change }).change = rev;
+                self.rooms
+                    .entry(room)
+                    .or_insert(LastActivity { message, change })
+                    .change = rev;
             }
             Touched::RoomDeleted { room } => {
                 self.rooms.remove(&room);
@@ -339,7 +354,7 @@ impl Index {
             Touched::Joined { room, user } => self.join(room, user),
             Touched::Left { room, user } => self.leave(room, user),
             // The user may have been deleted, so their listeners must authenticate again.
-            Touched::User { user } => self.forget(user),
+            Touched::User { user } => self.remove_user(user),
             Touched::Session { .. }
             | Touched::Lock { .. }
             | Touched::Data { .. }
@@ -358,8 +373,8 @@ impl Index {
         };
         if let Err(place) = known.rooms.binary_search(&room) {
             Arc::make_mut(&mut known.rooms).insert(place, room);
-            self.known += 1;
-            if !known.ears.is_empty() {
+            self.weight += 1;
+            if !known.senders.is_empty() {
                 self.listeners.entry(room).or_default().insert(user);
             }
         }
@@ -371,43 +386,45 @@ impl Index {
         };
         if let Ok(place) = known.rooms.binary_search(&room) {
             Arc::make_mut(&mut known.rooms).remove(place);
-            self.known -= 1;
+            self.weight -= 1;
             self.drop_listener(room, user);
         }
     }
 
     /// Returns all users who are listening.
     pub(crate) fn present(&self) -> Vec<UserId> {
-        let here = |known: &Known| known.ears.iter().any(|ear| !ear.told.is_closed());
+        let here = |known: &IndexedUser| known.senders.iter().any(|ear| !ear.channel.is_closed());
         let users = self.users.iter().filter(|(_, known)| here(known));
         users.map(|(user, _)| *user).collect()
     }
 
     /// Sends an ephemeral event. A listener that is falling behind skips typing events. For other events its queue is
     /// closed, so that it reloads presence.
-    pub(crate) fn tell_in_passing(&mut self, to: To, event: &'static str, data: Bytes) {
-        let told = Told {
+    pub(crate) fn emit_ephemeral(&mut self, to: Recipients, event: &'static str, data: Bytes) {
+        let told = EventBatch {
             bytes: data.len(),
-            events: Arc::new(vec![Written {
+            events: Arc::new(vec![EncodedEvent {
                 event,
                 position: self.position,
                 data,
             }]),
-            in_passing: true,
+            is_ephemeral: true,
         };
         let listeners = match to {
-            To::User(user) => vec![user],
-            To::Members(room) => self.in_room(room),
+            Recipients::User(user) => vec![user],
+            Recipients::Members(room) => self.in_room(room),
         };
         for user in listeners {
             let Some(known) = self.users.get_mut(&user) else {
                 continue;
             };
-            known.ears.retain(|ear| match ear.told.capacity() > STEPS_MAX / 2 {
-                true => ear.tell(&told),
-                false => event == "typing",
-            });
-            if known.ears.is_empty() {
+            known
+                .senders
+                .retain(|ear| match ear.channel.capacity() > STEPS_MAX / 2 {
+                    true => ear.try_send(&told),
+                    false => event == "typing",
+                });
+            if known.senders.is_empty() {
                 self.unlisten(user);
             }
         }
@@ -415,12 +432,12 @@ impl Index {
 
     /// Sends the batch to its audience. Closes the queues that are disconnected or full; a user without queues stops
     /// listening.
-    fn tell(&mut self, to: To, told: &Told, leaving: &[(RoomId, UserId)]) {
+    fn emit(&mut self, to: Recipients, told: &EventBatch, leaving: &[(RoomId, UserId)]) {
         let mut listeners: Vec<UserId> = match to {
-            To::User(user) => vec![user],
-            To::Members(room) => self.in_room(room),
+            Recipients::User(user) => vec![user],
+            Recipients::Members(room) => self.in_room(room),
         };
-        if let To::Members(room) = to
+        if let Recipients::Members(room) = to
             && !leaving.is_empty()
         {
             listeners.retain(|user| !leaving.contains(&(room, *user)));
@@ -429,8 +446,8 @@ impl Index {
             let Some(known) = self.users.get_mut(&user) else {
                 continue;
             };
-            known.ears.retain(|ear| ear.tell(told));
-            if known.ears.is_empty() {
+            known.senders.retain(|ear| ear.try_send(told));
+            if known.senders.is_empty() {
                 self.unlisten(user);
             }
         }
@@ -439,7 +456,7 @@ impl Index {
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::{Epoch, News, NewsBody, Own, SpaceId};
+    use quorate_state_machine::{Epoch, FeedEvent, FeedEventBody, PrivateEvent, SpaceId};
 
     use super::*;
 
@@ -456,26 +473,26 @@ mod tests {
             change: Revision(room * 10),
         });
         let mut index = Index::new(at(40), activity);
-        assert!(index.learn(USER, Revision(40), vec![RoomId(3), RoomId(1), RoomId(4)]));
+        assert!(index.add_user(USER, Revision(40), vec![RoomId(3), RoomId(1), RoomId(4)]));
         index
     }
 
-    fn step(rev: u64, touched: Touched) -> Step {
+    fn step(rev: u64, touched: Touched) -> JournalStep {
         let to = match touched {
-            Touched::Messages { room, .. } => To::Members(room),
-            _ => To::User(USER),
+            Touched::Messages { room, .. } => Recipients::Members(room),
+            _ => Recipients::User(USER),
         };
-        let body = NewsBody::Own(Own::Data { key: rev.to_string() });
-        let news = vec![News {
+        let body = FeedEventBody::Own(PrivateEvent::Data { key: rev.to_string() });
+        let news = vec![FeedEvent {
             position: at(rev),
             to,
             body,
         }];
         let rev = Revision(rev);
-        Step { rev, touched, news }
+        JournalStep { rev, touched, news }
     }
 
-    fn message(rev: u64, room: u64) -> Step {
+    fn message(rev: u64, room: u64) -> JournalStep {
         let seq = quorate_state_machine::Seq(1);
         step(
             rev,
@@ -487,12 +504,12 @@ mod tests {
         )
     }
 
-    fn take(index: &mut Index, steps: Vec<Step>, next: Position) {
+    fn take(index: &mut Index, steps: Vec<JournalStep>, next: Position) {
         let leaving = steps.iter().filter_map(|step| match step.touched {
             Touched::Left { room, user } => Some((room, user)),
             _ => None,
         });
-        index.take(Steps {
+        index.apply(JournalSteps {
             leaving: leaving.collect(),
             steps,
             next,
@@ -515,7 +532,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_hears_of_his_rooms_only() {
+    fn a_listener_receives_only_events_of_its_rooms() {
         let mut index = index();
         let mut ear = index.listen(USER);
         assert!(index.has_room(RoomId(1)) && !index.has_room(RoomId(2)));
@@ -535,7 +552,7 @@ mod tests {
             vec![step(45, Touched::Left { room, user }), message(46, 2)],
             at(46),
         );
-        let heard = std::iter::from_fn(|| ear.try_hear().ok()).map(|told| told.events[0].position);
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 44, 45].map(at));
         assert!(!index.has_room(RoomId(2)));
         assert_eq!(index.changed(USER, Revision(41)), [RoomId(1)]);
@@ -546,7 +563,7 @@ mod tests {
 
     /// A room's content may have been written after the user left it.
     #[test]
-    fn whoever_has_left_by_now_is_told_only_that() {
+    fn a_user_who_has_left_receives_only_the_leave() {
         let mut index = index();
         let mut ear = index.listen(USER);
         let (room, user) = (RoomId(1), USER);
@@ -559,22 +576,22 @@ mod tests {
             message(46, 1),
         ];
         take(&mut index, steps, at(46));
-        let heard = std::iter::from_fn(|| ear.try_hear().ok()).map(|told| told.events[0].position);
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 45, 46].map(at));
         // The same holds if the leave is in a later page of the journal.
-        index.take(Steps {
+        index.apply(JournalSteps {
             steps: vec![message(47, 1), message(48, 3)],
             leaving: vec![(room, user)],
             next: at(48),
             more: true,
         });
         take(&mut index, vec![step(49, Touched::Left { room, user })], at(49));
-        let heard = std::iter::from_fn(|| ear.try_hear().ok()).map(|told| told.events[0].position);
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [48, 49].map(at));
     }
 
     #[test]
-    fn who_does_not_keep_up_hears_nothing_more_and_knows_it() {
+    fn the_queue_of_a_slow_listener_is_closed() {
         let mut index = index();
         let mut ear = index.listen(USER);
         let steps = STEPS_MAX as u64;
@@ -584,9 +601,9 @@ mod tests {
             at(41 + steps),
         );
         assert!(!index.sweep());
-        let heard = std::iter::from_fn(|| ear.try_hear().ok()).count();
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).count();
         assert_eq!(heard, STEPS_MAX);
-        assert_eq!(ear.try_hear().map(|_| ()), Err(TryRecvError::Disconnected));
+        assert_eq!(ear.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
     }
 
     #[test]
@@ -594,18 +611,18 @@ mod tests {
         let mut index = index();
         let large = |rev: u64, bytes: usize| {
             let mut step = message(rev, 1);
-            step.news[0].body = NewsBody::Own(Own::Data { key: "x".repeat(bytes) });
+            step.news[0].body = FeedEventBody::Own(PrivateEvent::Data { key: "x".repeat(bytes) });
             step
         };
         // A batch may exceed the limit if the queue is empty.
         let mut ear = index.listen(USER);
-        take(&mut index, vec![large(41, EAR_BYTES_MAX), large(42, 1)], at(42));
-        assert!(ear.try_hear().is_ok() && ear.try_hear().is_err() && !index.has_room(RoomId(1)));
+        take(&mut index, vec![large(41, QUEUE_BYTES_MAX), large(42, 1)], at(42));
+        assert!(ear.try_recv().is_ok() && ear.try_recv().is_err() && !index.has_room(RoomId(1)));
         let mut ear = index.listen(USER);
-        take(&mut index, vec![large(43, EAR_BYTES_MAX / 2)], at(43));
-        ear.try_hear().ok().unwrap();
-        take(&mut index, vec![large(44, EAR_BYTES_MAX / 2), large(45, 1)], at(45));
-        assert!(ear.try_hear().is_ok() && ear.try_hear().is_ok());
+        take(&mut index, vec![large(43, QUEUE_BYTES_MAX / 2)], at(43));
+        ear.try_recv().ok().unwrap();
+        take(&mut index, vec![large(44, QUEUE_BYTES_MAX / 2), large(45, 1)], at(45));
+        assert!(ear.try_recv().is_ok() && ear.try_recv().is_ok());
         take(&mut index, vec![large(46, STEP_BYTES_MAX)], at(46));
         assert!(!index.has_room(RoomId(1)));
     }
@@ -615,24 +632,24 @@ mod tests {
         let mut index = index();
         let _ear = index.listen(USER);
         let many = |from: usize, count: usize| (from..from + count).map(|room| RoomId(room as u64)).collect();
-        assert!(index.learn(UserId(2), Revision(40), many(10, KNOWN_MAX - 3 - 2 * USER_COUNTS)));
-        assert!(index.learn(UserId(3), Revision(40), many(10, 5)));
+        assert!(index.add_user(UserId(2), Revision(40), many(10, WEIGHT_MAX - 3 - 2 * USER_WEIGHT)));
+        assert!(index.add_user(UserId(3), Revision(40), many(10, 5)));
         assert!(index.rooms(UserId(2)).is_none() && index.rooms(USER).is_some());
-        assert!(!index.learn(UserId(4), Revision(40), many(10, KNOWN_MAX)));
+        assert!(!index.add_user(UserId(4), Revision(40), many(10, WEIGHT_MAX)));
     }
 
     #[test]
-    fn whoever_is_changed_has_to_ask_anew() {
+    fn a_change_to_a_user_closes_their_queues() {
         let mut index = index();
         let mut ear = index.listen(USER);
-        let gone = Step {
+        let gone = JournalStep {
             rev: Revision(41),
             touched: Touched::User { user: USER },
             news: Vec::new(),
         };
         take(&mut index, vec![gone], at(41));
-        assert_eq!(ear.try_hear().map(|_| ()), Err(TryRecvError::Disconnected));
+        assert_eq!(ear.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
         assert!(index.rooms(USER).is_none());
-        assert_eq!(index.known, 0);
+        assert_eq!(index.weight, 0);
     }
 }

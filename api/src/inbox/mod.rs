@@ -17,18 +17,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_state_machine::{
-    Activity, Caller, Code, FollowJournal, GetNews, GetNewsOfRooms, GetPosition, ListActivity, ListMemberships,
-    Memberships, NewsPage, Position, Rejection, Revision, RoomId, Topic, UserId,
+    Activity, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
+    ListMemberships, Memberships, Position, Rejection, Revision, RoomId, Topic, UserId,
 };
 use tokio::sync::{MappedMutexGuard, MutexGuard};
 use tokio_util::task::AbortOnDropHandle;
 
-use self::index::{Ear, Following, Index};
+use self::index::{EventReceiver, Index, LiveIndex};
 use crate::app::App;
 use crate::asking::position_of;
 use crate::budget::LARGE_BYTES;
 use crate::feed::shutdown;
-use crate::long_work::aside_if;
+use crate::long_work::block_in_place_if;
 use crate::problem::{Kind, Problem};
 use crate::replica::{Level, ReadOptions, ReplicaError};
 
@@ -37,27 +37,27 @@ const ROOMS_AT_ONCE: usize = 10_000;
 /// The time without listeners or requests after which a node stops following the journal.
 const IDLE_AFTER: Duration = Duration::from_secs(600);
 /// How often disconnected listeners are removed.
-const SWEEP_EVERY: Duration = Duration::from_secs(60);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// The delay before retrying a query that the node was temporarily unable to answer.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// How long a bookmark waits for the index's lock. After that, the reader's position advances with a later bookmark.
-const TOLD_WITHIN: Duration = Duration::from_millis(100);
+const POSITION_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 /// A reader that is this many revisions behind catches up before it listens, so that new events are not queued for it
 /// meanwhile.
-const NEAR: u64 = 1000;
+const LISTEN_LAG_MAX: u64 = 1000;
 /// A reader that is more than this many revisions behind may scan its rooms instead of the journal, if that is cheaper.
-const FAR: u64 = 4096;
+const ROOM_SCAN_LAG_MIN: u64 = 4096;
 /// A reader switches to scanning its rooms only if a page of the journal gave it fewer events than this.
-const SPARSE: usize = 32;
+const SPARSE_EVENTS_MAX: usize = 32;
 /// The cost of scanning one room, measured in journal changes.
-const ROOM_COSTS: u64 = 64;
+const ROOM_SCAN_COST: u64 = 64;
 /// The number of attempts to read a user's memberships without locking the index, which may advance meanwhile. Later
 /// attempts hold the lock.
-const TRIES: usize = 3;
+const UNLOCKED_TRIES_MAX: usize = 3;
 
 /// An error from reading a user feed.
 #[derive(Debug)]
-pub(crate) enum Trouble {
+pub(crate) enum FeedError {
     Replica(ReplicaError),
     /// The query was refused by the state at this position.
     Refused(Rejection, Position),
@@ -66,31 +66,31 @@ pub(crate) enum Trouble {
 }
 
 /// Converts the error to the response for a request to `path_and_query`.
-pub(crate) fn problem(trouble: Trouble, path_and_query: &str) -> Problem {
+pub(crate) fn problem(trouble: FeedError, path_and_query: &str) -> Problem {
     match trouble {
-        Trouble::Replica(error) => Problem::from_replica(error, true, path_and_query),
-        Trouble::Refused(rejection, state) => {
+        FeedError::Replica(error) => Problem::from_replica(error, true, path_and_query),
+        FeedError::Refused(rejection, state) => {
             let problem = Problem::refused(rejection);
             match problem.is_position_expired() {
                 true => problem.with_oldest(state.to_string()),
                 false => problem,
             }
         }
-        Trouble::Full => Problem::new(Kind::Overloaded, "too many rooms are followed on this node"),
+        FeedError::Full => Problem::new(Kind::Overloaded, "too many rooms are followed on this node"),
     }
 }
 
-impl From<ReplicaError> for Trouble {
+impl From<ReplicaError> for FeedError {
     fn from(error: ReplicaError) -> Self {
-        Trouble::Replica(error)
+        FeedError::Replica(error)
     }
 }
 
 /// The result of one step of catching up.
-pub(crate) struct Caught {
-    pub(crate) page: NewsPage,
+pub(crate) struct CatchUp {
+    pub(crate) page: FeedPage,
     /// The queue of events after the page. `None` if the reader is too far behind to listen, or does not want to.
-    ear: Option<Ear>,
+    receiver: Option<EventReceiver>,
 }
 
 /// The user who reads the feed.
@@ -109,22 +109,22 @@ fn local(deadline: Instant) -> ReadOptions {
     }
 }
 
-fn not_ready() -> Trouble {
+fn not_ready() -> FeedError {
     let why = "it is still loading room memberships".to_owned();
-    Trouble::Replica(ReplicaError::NotReady(why))
+    FeedError::Replica(ReplicaError::NotReady(why))
 }
 
-async fn lock(app: &App, deadline: Instant) -> Result<MutexGuard<'_, Option<Following>>, Trouble> {
+async fn lock(app: &App, deadline: Instant) -> Result<MutexGuard<'_, Option<LiveIndex>>, FeedError> {
     let lock = tokio::time::timeout_at(deadline.into(), app.inbox.lock());
     lock.await.map_err(|_| not_ready())
 }
 
 /// Returns the reader's rooms and the revision at which they were read.
-async fn memberships(app: &App, reader: &Reader<'_>, deadline: Instant) -> Result<(Revision, Vec<RoomId>), Trouble> {
+async fn memberships(app: &App, reader: &Reader<'_>, deadline: Instant) -> Result<(Revision, Vec<RoomId>), FeedError> {
     let asked = app.replica.ask(reader.caller.clone(), ListMemberships, local(deadline));
     let answered = asked.await?;
     let position = position_of(&answered);
-    let refused = |rejection| Trouble::Refused(rejection, position);
+    let refused = |rejection| FeedError::Refused(rejection, position);
     let Memberships { user, rooms } = answered.answer.map_err(refused)?;
     if user != reader.user {
         let gone = Rejection::new(Code::Unauthenticated, "the user no longer exists");
@@ -134,11 +134,11 @@ async fn memberships(app: &App, reader: &Reader<'_>, deadline: Instant) -> Resul
 }
 
 /// Locks the index, once it contains the reader's user and has reached `reader.at_least`.
-async fn knowing<'a>(
+async fn lock_index_for<'a>(
     app: &'a Arc<App>,
     reader: &Reader<'_>,
     deadline: Instant,
-) -> Result<MappedMutexGuard<'a, Following>, Trouble> {
+) -> Result<MappedMutexGuard<'a, LiveIndex>, FeedError> {
     let mut learnt = None;
     for tries in 0.. {
         if Instant::now() >= deadline {
@@ -149,20 +149,20 @@ async fn knowing<'a>(
         if let Some(following) = &mut *state {
             if following.index.position.revision < reader.at_least {
                 // This node has applied the revision, so advance the index here instead of waiting for its task.
-                if let Stands::Lost = following.step(app, deadline).await? {
+                if let Progress::Lost = following.step(app, deadline).await? {
                     *state = None;
                 }
                 continue;
             }
             if following.index.rooms(reader.user).is_none() {
-                if tries >= TRIES {
+                if tries >= UNLOCKED_TRIES_MAX {
                     learnt = Some(memberships(app, reader, deadline).await?);
                 }
                 let is_of_now = |(seen, _): &(Revision, _)| *seen >= following.index.position.revision;
                 if let Some((seen, rooms)) = learnt.take().filter(is_of_now)
-                    && !following.index.learn(reader.user, seen, rooms)
+                    && !following.index.add_user(reader.user, seen, rooms)
                 {
-                    return Err(Trouble::Full);
+                    return Err(FeedError::Full);
                 }
             }
             is_known = following.index.rooms(reader.user).is_some();
@@ -186,13 +186,13 @@ async fn knowing<'a>(
 
 /// Whether a reader listens for new events after catching up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stays {
+pub(crate) enum Listen {
     /// The reader makes a single request.
-    No,
+    Never,
     /// The reader listens as soon as it has nearly caught up.
-    Yes,
+    WhenNear,
     /// The reader had caught up before, so it listens immediately, however far behind it is.
-    Again,
+    Immediately,
 }
 
 /// Returns the events that the reader has missed, and a queue for later events. Returns `None` if a query would read
@@ -201,57 +201,57 @@ pub(crate) async fn catch_up(
     app: &Arc<App>,
     reader: &Reader<'_>,
     after: Position,
-    stays: Stays,
+    stays: Listen,
     bytes_max: usize,
-) -> Result<Option<Caught>, Trouble> {
+) -> Result<Option<CatchUp>, FeedError> {
     let deadline = Instant::now() + app.limits.request_timeout;
     let user = reader.user;
     let (rooms, changed, through, ear) = {
-        let mut following = knowing(app, reader, deadline).await?;
+        let mut following = lock_index_for(app, reader, deadline).await?;
         let index = &mut following.index;
         // The reader's position may be ahead of the index.
         let through = index.seen(user).max(after.revision);
         let behind = through.0 - after.revision.0;
-        let listens = stays == Stays::Again || (stays == Stays::Yes && behind < NEAR);
+        let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && behind < LISTEN_LAG_MAX);
         let ear = listens.then(|| index.listen(user));
         // If the reader has seen only part of a revision, that revision must be included.
         let since = match after.index {
             Position::WHOLE => after.revision,
             _ => Revision(after.revision.0.saturating_sub(1)),
         };
-        let changed = (behind > FAR).then(|| index.changed(user, since));
-        let changed = changed.filter(|changed| changed.len() as u64 * ROOM_COSTS < behind);
+        let changed = (behind > ROOM_SCAN_LAG_MIN).then(|| index.changed(user, since));
+        let changed = changed.filter(|changed| changed.len() as u64 * ROOM_SCAN_COST < behind);
         (index.rooms(user).unwrap_or_default(), changed, through, ear)
     };
     // Only small steps are paced; a large step already holds a permit.
     if bytes_max <= LARGE_BYTES && (through > after.revision || after.index != Position::WHOLE) {
-        app.turns.pace().await;
+        app.long_work.pace().await;
     }
     let ask = async |after, far: Option<&[RoomId]>| {
         let (caller, options) = (reader.caller, local(deadline));
         let answered = match far {
             None => {
-                let news = GetNews {
+                let news = GetFeed {
                     user,
                     after,
                     through,
                     rooms: &rooms,
                 };
-                app.ask_within(caller, news, options, bytes_max).await?
+                app.query_limited(caller, news, options, bytes_max).await?
             }
             Some(rooms) => {
-                let news = GetNewsOfRooms {
+                let news = GetFeedByRooms {
                     user,
                     after,
                     through,
                     rooms,
                 };
-                app.ask_within(caller, news, options, bytes_max).await?
+                app.query_limited(caller, news, options, bytes_max).await?
             }
         };
         let Some(answered) = answered else { return Ok(None) };
         let position = position_of(&answered);
-        let page = answered.answer.map_err(|refused| Trouble::Refused(refused, position));
+        let page = answered.answer.map_err(|refused| FeedError::Refused(refused, position));
         page.map(Some)
     };
     let Some(mut page) = ask(after, None).await? else {
@@ -260,7 +260,7 @@ pub(crate) async fn catch_up(
     // Little in the journal concerns this reader, so scan its changed rooms instead.
     if let Some(changed) = changed
         && page.more
-        && page.news.len() < SPARSE
+        && page.news.len() < SPARSE_EVENTS_MAX
     {
         let Some(far) = ask(page.next, Some(&changed)).await? else {
             return Ok(None);
@@ -269,7 +269,7 @@ pub(crate) async fn catch_up(
         (page.next, page.more) = (far.next, far.more);
     }
     let ear = ear.filter(|_| !page.more);
-    Ok(Some(Caught { page, ear }))
+    Ok(Some(CatchUp { page, receiver: ear }))
 }
 
 /// Returns the position at which the feed continues, and the reader's rooms, newest message first.
@@ -278,48 +278,50 @@ pub(crate) async fn recent(
     reader: &Reader<'_>,
     behind: Option<(Revision, RoomId)>,
     limit: usize,
-) -> Result<(Position, Vec<(Revision, RoomId)>), Trouble> {
+) -> Result<(Position, Vec<(Revision, RoomId)>), FeedError> {
     let deadline = Instant::now() + app.limits.request_timeout;
-    let following = knowing(app, reader, deadline).await?;
+    let following = lock_index_for(app, reader, deadline).await?;
     let index = &following.index;
     Ok((index.position, index.recent(reader.user, behind, limit)))
 }
 
 /// Returns the position up to which events were queued for all listeners.
-pub(crate) async fn told(app: &App) -> Option<Position> {
-    let state = tokio::time::timeout(TOLD_WITHIN, app.inbox.lock()).await.ok()?;
+pub(crate) async fn emitted_position(app: &App) -> Option<Position> {
+    let state = tokio::time::timeout(POSITION_LOCK_TIMEOUT, app.inbox.lock())
+        .await
+        .ok()?;
     Some(state.as_ref()?.index.position)
 }
 
 /// The index's progress after a step.
-enum Stands {
+enum Progress {
     Behind,
     CaughtUp,
     /// The journal does not cover the index's position, so the index must be rebuilt.
     Lost,
 }
 
-impl Following {
+impl LiveIndex {
     /// Applies the next page of the journal to the index.
-    async fn step(&mut self, app: &App, deadline: Instant) -> Result<Stands, ReplicaError> {
+    async fn step(&mut self, app: &App, deadline: Instant) -> Result<Progress, ReplicaError> {
         let question = FollowJournal {
             after: self.index.position,
             audience: &self.index,
         };
         let answered = app.replica.ask(Caller::Root, question, local(deadline)).await?;
         let Ok(Some(found)) = answered.answer else {
-            return Ok(Stands::Lost);
+            return Ok(Progress::Lost);
         };
         let more = found.more;
         let news = found.steps.iter().flat_map(|step| &step.news);
         let is_long = news.map(written::work_bytes).sum::<usize>() > LARGE_BYTES;
-        aside_if(is_long, || self.index.take(found));
-        Ok(if more { Stands::Behind } else { Stands::CaughtUp })
+        block_in_place_if(is_long, || self.index.apply(found));
+        Ok(if more { Progress::Behind } else { Progress::CaughtUp })
     }
 
     /// Returns whether there are no listeners and no recent requests.
     fn is_idle(&mut self) -> bool {
-        if self.swept.elapsed() < SWEEP_EVERY {
+        if self.swept.elapsed() < SWEEP_INTERVAL {
             return false;
         }
         self.swept = Instant::now();
@@ -336,7 +338,7 @@ async fn begin(app: &Arc<App>) {
         if state.is_none() {
             match read_all(&app).await {
                 Ok(index) => {
-                    *state = Some(Following {
+                    *state = Some(LiveIndex {
                         index,
                         used: Instant::now(),
                         swept: Instant::now(),
@@ -382,13 +384,13 @@ async fn follow(app: Arc<App>) {
             let mut state = app.inbox.lock().await;
             let Some(following) = state.as_mut() else { return };
             let stands = match following.is_idle() {
-                true => Ok(Stands::Lost),
+                true => Ok(Progress::Lost),
                 false => {
                     let deadline = Instant::now() + app.limits.request_timeout;
                     following.step(&app, deadline).await
                 }
             };
-            if let Ok(Stands::Lost) = stands {
+            if let Ok(Progress::Lost) = stands {
                 // Dropping the index closes all queues, which makes the listeners catch up from the state.
                 *state = None;
                 return;
@@ -396,8 +398,8 @@ async fn follow(app: Arc<App>) {
             stands
         };
         let again = match stands {
-            Ok(Stands::Behind) => Duration::ZERO,
-            Ok(_) => SWEEP_EVERY,
+            Ok(Progress::Behind) => Duration::ZERO,
+            Ok(_) => SWEEP_INTERVAL,
             Err(_) => RETRY_AFTER,
         };
         tokio::select! {

@@ -9,22 +9,22 @@ use futures::future::BoxFuture;
 use quorate_state_machine::Position;
 use tokio::time::Instant;
 
-use super::Trouble;
-use super::subscription::{Batch, Heard, Start, Subscription};
-use super::written::Written;
+use super::FeedError;
+use super::subscription::{Batch, NextBatch, Start, Subscription};
+use super::written::EncodedEvent;
 use crate::app::App;
 use crate::feed::outlet::{self, Outlet};
-use crate::feed::{End, end};
-use crate::places::Place;
+use crate::feed::{End, shutdown_or_revoked};
+use crate::places::Permit;
 use crate::sse;
 
 /// Starts the stream and returns its body. Fails if the reader has no access or its position has expired. `place`
 /// counts against [`crate::Limits::streams_max`] while the stream runs.
-pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Place) -> Result<Body, Trouble> {
+pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Permit) -> Result<Body, FeedError> {
     let begun = start.position;
     let (subscription, missed) = Subscription::begin(Arc::clone(app), start).await?;
     let mut missed = missed.unwrap_or_default();
-    missed.events.extend(subscription.present());
+    missed.events.extend(subscription.presence_events());
     let (outlet, body, last) = outlet::channel(app.limits.slow_consumer_after, app.metrics.events_delivered.clone());
     tokio::spawn(async move {
         let _place = place;
@@ -36,7 +36,7 @@ pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Place) -> Result
         // Begin with a bookmark, so that the reader has a position even if no event follows.
         run.bookmark(begun);
         let Err(end) = run.follow(missed).await;
-        if let Some(frame) = run.last_words(end) {
+        if let Some(frame) = run.final_frame(end) {
             // The reader may have disconnected.
             let _ = last.send(frame);
         }
@@ -46,13 +46,13 @@ pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Place) -> Result
 
 /// Returns the missed events, or waits until `until` for new ones. If `missed` is `None`, the first read may take until
 /// `deadline`.
-pub(crate) async fn once(
+pub(crate) async fn poll(
     subscription: &mut Subscription,
     missed: Option<Batch>,
     until: Instant,
     deadline: Instant,
-) -> Result<Batch, Trouble> {
-    let mut ended = end(&subscription.app, &subscription.caller);
+) -> Result<Batch, FeedError> {
+    let mut ended = shutdown_or_revoked(&subscription.app, &subscription.caller);
     let mut batch = match missed {
         Some(missed) => missed,
         None => tokio::select! {
@@ -68,10 +68,12 @@ pub(crate) async fn once(
             () = &mut ended => break,
         };
         // The client's next request will report the error.
-        let Ok(Heard { batch: heard, .. }) = heard else { break };
+        let Ok(NextBatch { batch: heard, .. }) = heard else {
+            break;
+        };
         batch = heard;
     }
-    batch.events.extend(subscription.present());
+    batch.events.extend(subscription.presence_events());
     Ok(batch)
 }
 
@@ -84,13 +86,13 @@ struct Run {
 impl Run {
     async fn follow(&mut self, missed: Batch) -> Result<Infallible, End> {
         let app = Arc::clone(&self.subscription.app);
-        let mut ended = end(&app, &self.subscription.caller);
+        let mut ended = shutdown_or_revoked(&app, &self.subscription.caller);
         let mut batch = missed;
         loop {
             self.outlet.count_against(batch.share);
             for written in batch.events {
                 self.outlet.event(written.position, |frames| {
-                    sse::written_frame(frames, written.event, Some(written.position), &written.data);
+                    sse::encoded_frame(frames, written.event, Some(written.position), &written.data);
                 });
                 if self.outlet.is_full() {
                     self.flush(&mut ended).await?;
@@ -105,7 +107,7 @@ impl Run {
                 () = self.outlet.closed() => return Err(End::Gone),
             };
             batch = heard.batch;
-            if heard.is_due && batch.events.is_empty() {
+            if heard.is_bookmark_due && batch.events.is_empty() {
                 self.bookmark(self.subscription.position());
             }
         }
@@ -120,15 +122,15 @@ impl Run {
     }
 
     fn bookmark(&mut self, position: Position) {
-        let Written { event, data, .. } = Written::bookmark(position);
+        let EncodedEvent { event, data, .. } = EncodedEvent::bookmark(position);
         self.outlet.write(position, |frames| {
-            sse::written_frame(frames, event, Some(position), &data)
+            sse::encoded_frame(frames, event, Some(position), &data)
         });
         self.bookmarked = Instant::now();
     }
 
     /// Returns the final frame that explains why the stream ends, if that reason has one.
-    fn last_words(&self, end: End) -> Option<Bytes> {
+    fn final_frame(&self, end: End) -> Option<Bytes> {
         let mut frame = BytesMut::new();
         match end {
             End::Slow => {
@@ -136,8 +138,8 @@ impl Run {
                 sse::feed_slow_consumer(&mut frame, self.outlet.sent());
             }
             End::Expired(state) => {
-                let Written { event, data, .. } = Written::expired(state);
-                sse::written_frame(&mut frame, event, None, &data);
+                let EncodedEvent { event, data, .. } = EncodedEvent::expired(state);
+                sse::encoded_frame(&mut frame, event, None, &data);
             }
             End::Silent | End::Gone | End::Deleted(_) => return None,
         }

@@ -10,13 +10,13 @@ use tokio::sync::mpsc::error::TryRecvError;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::index::{Ear, Told};
-use super::written::{Written, bytes_of, written};
-use super::{Caught, RETRY_AFTER, Reader, Stays, Trouble};
+use super::index::{EventBatch, EventReceiver};
+use super::written::{EncodedEvent, bytes_of, encode};
+use super::{CatchUp, FeedError, Listen, RETRY_AFTER, Reader};
 use crate::app::App;
 use crate::budget::{Events, LARGE_BYTES, Share};
 use crate::feed::End;
-use crate::long_work::aside;
+use crate::long_work::run_blocking;
 use crate::presence::Watch;
 use crate::rate_key::RateKey;
 use crate::replica::ReplicaError;
@@ -30,13 +30,13 @@ pub(crate) struct Subscription {
     /// Whether the last step of catching up left more events to read.
     is_behind: bool,
     /// The queue of live events. `None` if the reader must catch up first.
-    ear: Option<Ear>,
+    receiver: Option<EventReceiver>,
     /// The running large step. It is a task, so that a reader that is busy elsewhere does not hold up a permit.
-    large_step: Option<AbortOnDropHandle<Result<Missed, Trouble>>>,
+    large_step: Option<AbortOnDropHandle<Result<Missed, FeedError>>>,
     /// Whether the reader waits for live events after catching up.
     listens: bool,
     /// Whether the last drain emptied the queue.
-    is_emptied: bool,
+    is_drained: bool,
     watch: Option<Watch>,
     /// Whether it counts as an open feed, which suppresses push notifications.
     is_open: bool,
@@ -51,7 +51,7 @@ impl Drop for Subscription {
 }
 
 /// The maximum bytes taken from the queue at once.
-const HEARD_BYTES_MAX: usize = 256 << 10;
+const DRAIN_BYTES_MAX: usize = 256 << 10;
 
 /// The parameters of a new subscription.
 pub(crate) struct Start {
@@ -69,7 +69,7 @@ pub(crate) struct Start {
 /// The events of one step.
 #[derive(Default)]
 pub(crate) struct Batch {
-    pub(crate) events: Vec<Written>,
+    pub(crate) events: Vec<EncodedEvent>,
     /// The budget share of a large step. It must be held until the events are written to the connection.
     pub(crate) share: Option<Share>,
 }
@@ -79,32 +79,32 @@ struct Missed {
     batch: Batch,
     next: Position,
     more: bool,
-    ear: Option<Ear>,
+    receiver: Option<EventReceiver>,
 }
 
 impl Missed {
-    fn of(Caught { page, ear }: Caught) -> Self {
-        let events = page.news.into_iter().filter_map(written).collect();
+    fn of(CatchUp { page, receiver: ear }: CatchUp) -> Self {
+        let events = page.news.into_iter().filter_map(encode).collect();
         Self {
             batch: Batch { events, share: None },
             next: page.next,
             more: page.more,
-            ear,
+            receiver: ear,
         }
     }
 }
 
 /// The result of `next_by`.
-pub(crate) struct Heard {
+pub(crate) struct NextBatch {
     pub(crate) batch: Batch,
     /// Whether a bookmark is due.
-    pub(crate) is_due: bool,
+    pub(crate) is_bookmark_due: bool,
 }
 
 impl Subscription {
     /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is large; the next
     /// step then reads it.
-    pub(crate) async fn begin(app: Arc<App>, start: Start) -> Result<(Self, Option<Batch>), Trouble> {
+    pub(crate) async fn begin(app: Arc<App>, start: Start) -> Result<(Self, Option<Batch>), FeedError> {
         let Start {
             caller,
             user,
@@ -120,16 +120,16 @@ impl Subscription {
             user,
             position,
             is_behind: true,
-            ear: None,
+            receiver: None,
             large_step: None,
             listens,
-            is_emptied: false,
+            is_drained: false,
             watch,
             is_open: false,
         };
         let missed = this.small_step(at_least).await?;
         if listens {
-            this.app.say_here(user, None);
+            this.app.announce_presence(user, None);
             this.app.push.feeds.open(user);
             this.is_open = true;
         }
@@ -137,12 +137,9 @@ impl Subscription {
     }
 
     /// Returns the current presence of the watched users as events.
-    pub(crate) fn present(&self) -> Vec<Written> {
-        let present = self.watch.as_ref().map(Watch::now).unwrap_or_default();
-        present
-            .into_iter()
-            .map(|change| change.written(self.position))
-            .collect()
+    pub(crate) fn presence_events(&self) -> Vec<EncodedEvent> {
+        let present = self.watch.as_ref().map(Watch::current).unwrap_or_default();
+        present.into_iter().map(|change| change.encode(self.position)).collect()
     }
 
     pub(crate) fn position(&self) -> Position {
@@ -155,58 +152,63 @@ impl Subscription {
 
     /// Waits for the next batch, which may be empty. Cancel safe.
     pub(crate) async fn next(&mut self) -> Result<Batch, End> {
-        let Some(ear) = &mut self.ear else {
+        let Some(ear) = &mut self.receiver else {
             return match self.catch_up().await {
                 Ok(mut missed) => {
                     // The reader got no presence events while it was catching up.
-                    if self.ear.is_some() {
-                        missed.events.extend(self.present());
+                    if self.receiver.is_some() {
+                        missed.events.extend(self.presence_events());
                     }
                     Ok(missed)
                 }
                 Err(
-                    Trouble::Full
-                    | Trouble::Replica(ReplicaError::NotReady(_) | ReplicaError::NoLeader | ReplicaError::Overloaded(_)),
+                    FeedError::Full
+                    | FeedError::Replica(
+                        ReplicaError::NotReady(_) | ReplicaError::NoLeader | ReplicaError::Overloaded(_),
+                    ),
                 ) => {
                     tokio::time::sleep(RETRY_AFTER).await;
                     Ok(Batch::default())
                 }
-                Err(Trouble::Refused(rejection, state)) if rejection.code == Code::PositionExpired => {
+                Err(FeedError::Refused(rejection, state)) if rejection.code == Code::PositionExpired => {
                     Err(End::Expired(state))
                 }
                 // The user was deleted, or the node is shutting down.
                 Err(_) => Err(End::Silent),
             };
         };
-        match ear.hear().await {
-            Some(first) => Ok(self.hear(Some(first))),
+        match ear.recv().await {
+            Some(first) => Ok(self.recv_batch(Some(first))),
             // The reader has fallen behind, or the index was dropped.
             None => {
-                self.ear = None;
+                self.receiver = None;
                 Ok(Batch::default())
             }
         }
     }
 
     /// Like `next`, but returns at `due` at the latest, so that a bookmark can be sent.
-    pub(crate) async fn next_by(&mut self, due: Instant) -> Result<Heard, End> {
+    pub(crate) async fn next_by(&mut self, due: Instant) -> Result<NextBatch, End> {
         tokio::select! {
-            batch = self.next() => return Ok(Heard { batch: batch?, is_due: false }),
+            batch = self.next() => return Ok(NextBatch { batch: batch?, is_bookmark_due: false }),
             () = tokio::time::sleep_until(due) => {}
         }
         // Read the position first, so that draining the queue covers it.
-        let told = super::told(&self.app).await;
-        let batch = self.hear(None);
+        let told = super::emitted_position(&self.app).await;
+        let batch = self.recv_batch(None);
         if let Some(told) = told
-            && self.is_emptied
+            && self.is_drained
             && told.revision > self.position.revision
         {
             self.position = told;
         }
-        Ok(Heard { batch, is_due: true })
+        Ok(NextBatch {
+            batch,
+            is_bookmark_due: true,
+        })
     }
 
-    async fn catch_up(&mut self) -> Result<Batch, Trouble> {
+    async fn catch_up(&mut self) -> Result<Batch, FeedError> {
         if self.large_step.is_none()
             && let Some(batch) = self.small_step(Revision(0)).await?
         {
@@ -216,23 +218,23 @@ impl Subscription {
     }
 
     /// Catches up by a small step. Returns `None` if the step is large or the budget has no space for it.
-    async fn small_step(&mut self, at_least: Revision) -> Result<Option<Batch>, Trouble> {
+    async fn small_step(&mut self, at_least: Revision) -> Result<Option<Batch>, FeedError> {
         let reader = Reader {
             caller: &self.caller,
             user: self.user,
             at_least,
         };
-        let caught = super::catch_up(&self.app, &reader, self.position, self.stays(), LARGE_BYTES).await?;
+        let caught = super::catch_up(&self.app, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
         let mut missed = caught.map(Missed::of);
-        missed.take_if(|missed| !self.count(&mut missed.batch));
+        missed.take_if(|missed| !self.reserve(&mut missed.batch));
         Ok(missed.map(|missed| self.take(missed)))
     }
 
     /// Catches up by a large step, after waiting for a permit and for budget. If cancelled, the step keeps its place in
     /// the queue.
-    pub(crate) async fn large_step(&mut self) -> Result<Batch, Trouble> {
+    pub(crate) async fn large_step(&mut self) -> Result<Batch, FeedError> {
         let (app, caller) = (Arc::clone(&self.app), self.caller.clone());
-        let (user, position, stays) = (self.user, self.position, self.stays());
+        let (user, position, stays) = (self.user, self.position, self.listen_mode());
         let step = async move {
             let (rate_key, at_least) = (Some(RateKey::User(user)), Revision(0));
             let reader = Reader {
@@ -242,15 +244,15 @@ impl Subscription {
             };
             // Wait for the index first, so that no permit is held while it is rebuilt.
             let deadline = std::time::Instant::now() + app.limits.request_timeout;
-            drop(super::knowing(&app, &reader, deadline).await?);
-            let _turn = app.turns.of_backlog(&rate_key, &app.answers).await;
+            drop(super::lock_index_for(&app, &reader, deadline).await?);
+            let _turn = app.long_work.acquire_for_backlog(&rate_key, &app.responses).await;
             // No limit is needed here, because the state machine ends a page at 256 KiB.
             let read = async {
                 let caught = super::catch_up(&app, &reader, position, stays, usize::MAX).await;
                 caught.map(|caught| Missed::of(caught.expect("the query has no byte limit")))
             };
-            let mut missed = aside(read).await?;
-            missed.batch.share = Some(app.answers.hold(&rate_key, bytes_of(&missed.batch.events)));
+            let mut missed = run_blocking(read).await?;
+            missed.batch.share = Some(app.responses.hold(&rate_key, bytes_of(&missed.batch.events)));
             Ok(missed)
         };
         let step = self
@@ -262,52 +264,52 @@ impl Subscription {
         Ok(self.take(missed))
     }
 
-    fn stays(&self) -> Stays {
+    fn listen_mode(&self) -> Listen {
         match (self.listens, self.is_behind) {
-            (false, _) => Stays::No,
-            (true, true) => Stays::Yes,
-            (true, false) => Stays::Again,
+            (false, _) => Listen::Never,
+            (true, true) => Listen::WhenNear,
+            (true, false) => Listen::Immediately,
         }
     }
 
     fn take(&mut self, missed: Missed) -> Batch {
-        (self.position, self.is_behind, self.ear) = (missed.next, missed.more, missed.ear);
+        (self.position, self.is_behind, self.receiver) = (missed.next, missed.more, missed.receiver);
         missed.batch
     }
 
     /// Reserves a budget share if the batch is large. Returns `false` if there is no space.
-    fn count(&self, batch: &mut Batch) -> bool {
+    fn reserve(&self, batch: &mut Batch) -> bool {
         let bytes = bytes_of(&batch.events);
         if bytes <= LARGE_BYTES {
             return true;
         }
         let caller = Some(RateKey::User(self.user));
-        batch.share = self.app.answers.try_hold(&caller, bytes, Events::Own);
+        batch.share = self.app.responses.try_hold(&caller, bytes, Events::Own);
         batch.share.is_some()
     }
 
     /// Takes the next batch from the queue, skipping events that the reader already got while catching up.
-    fn hear(&mut self, first: Option<Told>) -> Batch {
+    fn recv_batch(&mut self, first: Option<EventBatch>) -> Batch {
         let before = self.position;
         let events = self.drain(first);
         let mut batch = Batch { events, share: None };
-        if self.count(&mut batch) {
+        if self.reserve(&mut batch) {
             return batch;
         }
         // Drop the events. They are read from the state again when the budget has space.
-        (self.position, self.ear, self.is_emptied) = (before, None, false);
+        (self.position, self.receiver, self.is_drained) = (before, None, false);
         Batch::default()
     }
 
-    fn drain(&mut self, first: Option<Told>) -> Vec<Written> {
+    fn drain(&mut self, first: Option<EventBatch>) -> Vec<EncodedEvent> {
         let (mut events, mut bytes) = (Vec::new(), 0);
         let mut told = first;
-        self.is_emptied = false;
+        self.is_drained = false;
         loop {
-            let in_passing = told.as_ref().is_some_and(|told| told.in_passing);
+            let in_passing = told.as_ref().is_some_and(|told| told.is_ephemeral);
             for event in told.iter().flat_map(|told| told.events.iter()) {
                 if in_passing {
-                    events.push(Written {
+                    events.push(EncodedEvent {
                         position: self.position,
                         ..event.clone()
                     });
@@ -321,18 +323,18 @@ impl Subscription {
                     events.push(event.clone());
                 }
             }
-            if bytes >= HEARD_BYTES_MAX {
+            if bytes >= DRAIN_BYTES_MAX {
                 break;
             }
-            told = match self.ear.as_mut().map(Ear::try_hear) {
+            told = match self.receiver.as_mut().map(EventReceiver::try_recv) {
                 Some(Ok(next)) => Some(next),
                 Some(Err(TryRecvError::Empty)) => {
-                    self.is_emptied = true;
+                    self.is_drained = true;
                     break;
                 }
                 // The queue is closed, so later events must be read from the state.
                 Some(Err(TryRecvError::Disconnected)) | None => {
-                    self.ear = None;
+                    self.receiver = None;
                     break;
                 }
             };

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_state_machine::receipts::MemberReading;
-use quorate_state_machine::{Message, News, NewsBody, Own, Position, RoomChangeBody, Unread};
+use quorate_state_machine::receipts::MemberReceipts;
+use quorate_state_machine::{FeedEvent, FeedEventBody, Message, Position, PrivateEvent, RoomChangeBody, Unread};
 
 use crate::json::{self, Object};
 use crate::{shown, sse};
@@ -13,7 +13,7 @@ use crate::{shown, sse};
 pub(crate) const FRAME_BYTES: usize = 96;
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Written {
+pub(crate) struct EncodedEvent {
     pub(crate) event: &'static str,
     /// The position at which a reader resumes after this event.
     pub(crate) position: Position,
@@ -21,7 +21,7 @@ pub(crate) struct Written {
     pub(crate) data: Bytes,
 }
 
-impl Written {
+impl EncodedEvent {
     /// Returns a bookmark, which says that all of the user's events up to `position` were delivered.
     pub(crate) fn bookmark(position: Position) -> Self {
         Self::of("bookmark", position, &serde_json::json!({ "rev": position.revision.0 }))
@@ -44,58 +44,58 @@ impl Written {
 }
 
 /// Returns the approximate size of the events as sent to a reader.
-pub(crate) fn bytes_of(events: &[Written]) -> usize {
+pub(crate) fn bytes_of(events: &[EncodedEvent]) -> usize {
     events.iter().map(|event| FRAME_BYTES + event.data.len()).sum()
 }
 
 /// Estimates the number of bytes that [`written`] has to process.
-pub(super) fn work_bytes(news: &News) -> usize {
+pub(super) fn work_bytes(news: &FeedEvent) -> usize {
     let len = |text: &Option<String>| text.as_ref().map_or(0, String::len);
     let of_message = |message: &Message| len(&message.text) + len(&message.attributes);
     let contents = match &news.body {
-        NewsBody::Room { change, .. } => match change {
+        FeedEventBody::Room { change, .. } => match change {
             RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) => of_message(message),
             RoomChangeBody::Room(room) => len(&room.attributes),
             _ => 0,
         },
-        NewsBody::Joined { summary, .. } => {
+        FeedEventBody::Joined { summary, .. } => {
             len(&summary.room.attributes) + summary.last_message.as_ref().map_or(0, of_message)
         }
-        NewsBody::Profile(user) => len(&user.attributes),
+        FeedEventBody::Profile(user) => len(&user.attributes),
         _ => 0,
     };
     FRAME_BYTES + contents
 }
 
 /// Formats the event as a WebSocket frame.
-pub(crate) fn event_frame(written: &Written) -> String {
-    let Written { event, position, data } = written;
+pub(crate) fn event_frame(written: &EncodedEvent) -> String {
+    let EncodedEvent { event, position, data } = written;
     let data = std::str::from_utf8(data).expect("JSON is UTF-8");
     format!(r#"{{"type":"event","event":"{event}","position":"{position}","data":{data}}}"#)
 }
 
-pub(crate) fn written(news: News) -> Option<Written> {
-    let News { position, body, .. } = news;
+pub(crate) fn encode(news: FeedEvent) -> Option<EncodedEvent> {
+    let FeedEvent { position, body, .. } = news;
     let rev = position.revision.0;
     let (event, data) = match body {
-        NewsBody::Room { room, change } => sse::told(&room, position.revision, change)?,
-        NewsBody::Joined { user, summary } => {
+        FeedEventBody::Room { room, change } => sse::encode_change(&room, position.revision, change)?,
+        FeedEventBody::Joined { user, summary } => {
             let joined = Object::default()
                 .field("room", &summary.room.room)
                 .field("rev", &rev)
                 .field("user", &user)
                 .field("role", &json::role(summary.role))
                 .object("summary", shown::summary(*summary));
-            ("member", joined.end())
+            ("member", joined.finish())
         }
-        NewsBody::Receipt { room, reading } => {
-            let MemberReading { user, delivered, read } = reading;
+        FeedEventBody::Receipt { room, reading } => {
+            let MemberReceipts { user, delivered, read } = reading;
             let receipt = serde_json::json!({
                 "room": room, "rev": rev, "user": user, "delivered": delivered.0, "read": read.0
             });
             ("receipt", sse::json(&receipt))
         }
-        NewsBody::Unread { room, unread } => {
+        FeedEventBody::Unread { room, unread } => {
             let Unread {
                 read,
                 unread,
@@ -109,24 +109,28 @@ pub(crate) fn written(news: News) -> Option<Written> {
             });
             ("read", sse::json(&counted))
         }
-        NewsBody::Own(Own::Left { room }) => ("left", sse::json(&serde_json::json!({ "room": room, "rev": rev }))),
-        NewsBody::Own(Own::Data { key }) => ("data", sse::json(&serde_json::json!({ "key": key, "rev": rev }))),
-        NewsBody::Own(Own::Invitation { room, invited }) => {
+        FeedEventBody::Own(PrivateEvent::Left { room }) => {
+            ("left", sse::json(&serde_json::json!({ "room": room, "rev": rev })))
+        }
+        FeedEventBody::Own(PrivateEvent::Data { key }) => {
+            ("data", sse::json(&serde_json::json!({ "key": key, "rev": rev })))
+        }
+        FeedEventBody::Own(PrivateEvent::Invitation { room, invited }) => {
             let invitation = serde_json::json!({ "room": room, "rev": rev, "invited": invited });
             ("invitation", sse::json(&invitation))
         }
-        NewsBody::Own(Own::Blocked { user, blocked }) => {
+        FeedEventBody::Own(PrivateEvent::Blocked { user, blocked }) => {
             let block = serde_json::json!({ "user": user, "rev": rev, "blocked": blocked });
             ("blocked", sse::json(&block))
         }
-        NewsBody::Profile(user) => ("user", shown::user(Arc::unwrap_or_clone(user)).end()),
-        NewsBody::AllProfiles => ("user", sse::json(&serde_json::json!({ "all": true, "rev": rev }))),
-        NewsBody::Own(Own::SessionEnded { session }) => {
+        FeedEventBody::Profile(user) => ("user", shown::user(Arc::unwrap_or_clone(user)).finish()),
+        FeedEventBody::AllProfiles => ("user", sse::json(&serde_json::json!({ "all": true, "rev": rev }))),
+        FeedEventBody::Own(PrivateEvent::SessionEnded { session }) => {
             let ended = serde_json::json!({ "session": session.0, "ended": true, "rev": rev });
             ("session", sse::json(&ended))
         }
     };
-    Some(Written {
+    Some(EncodedEvent {
         event,
         position,
         data: data.into(),

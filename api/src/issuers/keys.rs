@@ -22,31 +22,31 @@ const TRIED_MAX: usize = 8;
 /// The age at which a cached set is fetched again.
 const FRESH_FOR: Duration = Duration::from_secs(600);
 /// How long a cached set is used while the issuer is unreachable. It is limited because a key may have been withdrawn.
-const KEPT_FOR: Duration = Duration::from_secs(24 * 60 * 60);
+const STALE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// The minimum time between two fetches. An unknown key id causes a fetch, and made-up ids must not cause constant
 /// fetching.
-const ASKED_EVERY: Duration = Duration::from_secs(10);
-const ASKED_WITHIN: Duration = Duration::from_secs(4);
+const FETCH_INTERVAL_MIN: Duration = Duration::from_secs(10);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(4);
 /// The minimum length of a secret (RFC 7518, section 3.2).
 const SECRET_BYTES_MIN: usize = 32;
 
 pub(super) enum Keys {
     /// A shared secret, both as saved and without what an editor may have added. The issuer may sign with either form.
     Secret(Result<Vec<DecodingKey>, Error>),
-    Set(Arc<Kept>),
+    Set(Arc<CachedSet>),
 }
 
 /// A cached key set from a URL or file.
-pub(super) struct Kept {
+pub(super) struct CachedSet {
     source: KeySource,
     /// The set and the time when it was fetched. Held only briefly.
     set: std::sync::Mutex<Option<(Arc<JwkSet>, Instant)>>,
     /// Held during a fetch, so that concurrent requests wait for the same result.
-    asked: Mutex<Asked>,
+    last_fetch: Mutex<LastFetch>,
 }
 
 #[derive(Default)]
-struct Asked {
+struct LastFetch {
     at: Option<Instant>,
     /// The error of the last failed fetch.
     error: String,
@@ -60,17 +60,17 @@ impl Keys {
                 let both = [saved].into_iter().chain(&bare);
                 Keys::Secret(both.map(|bytes| DecodingKey::from_secret(bytes)).collect())
             }
-            elsewhere => Keys::Set(Arc::new(Kept {
+            elsewhere => Keys::Set(Arc::new(CachedSet {
                 source: elsewhere.clone(),
                 set: std::sync::Mutex::default(),
-                asked: Mutex::default(),
+                last_fetch: Mutex::default(),
             })),
         }
     }
 
     /// Returns the keys that may have signed the token, which is none if no key matches. Fails with a message if the
     /// keys are currently unavailable.
-    pub(super) async fn fitting(
+    pub(super) async fn matching(
         &self,
         header: &Header,
         deadline: std::time::Instant,
@@ -104,11 +104,11 @@ fn fitting(set: &JwkSet, header: &Header) -> Vec<DecodingKey> {
         .collect()
 }
 
-impl Kept {
+impl CachedSet {
     /// Returns the set, after refreshing it if it is stale or lacks the key `kid`.
     async fn set_with(self: &Arc<Self>, kid: Option<&str>) -> Result<Arc<JwkSet>, String> {
         let has_key = |set: &JwkSet| kid.is_none_or(|kid| set.find(kid).is_some());
-        if let Some((set, since)) = self.known()
+        if let Some((set, since)) = self.cached()
             && since.elapsed() < FRESH_FOR
             && has_key(&set)
         {
@@ -120,16 +120,16 @@ impl Kept {
         refreshed.await.map_err(|error| error.to_string())?
     }
 
-    fn known(&self) -> Option<(Arc<JwkSet>, Instant)> {
+    fn cached(&self) -> Option<(Arc<JwkSet>, Instant)> {
         self.set.lock().expect("no holder of this lock panics").clone()
     }
 
     /// Fetches the set unless it was just fetched. If the fetch fails, returns the cached set unless that is too old.
     async fn refresh(&self) -> Result<Arc<JwkSet>, String> {
-        let mut asked = self.asked.lock().await;
-        if asked.at.is_none_or(|at| at.elapsed() >= ASKED_EVERY) {
+        let mut asked = self.last_fetch.lock().await;
+        if asked.at.is_none_or(|at| at.elapsed() >= FETCH_INTERVAL_MIN) {
             asked.at = Some(Instant::now());
-            match self.ask().await {
+            match self.fetch().await {
                 Ok(set) => {
                     let new = Some((Arc::new(set), Instant::now()));
                     *self.set.lock().expect("no holder of this lock panics") = new;
@@ -142,15 +142,15 @@ impl Kept {
                 }
             }
         }
-        let known = self.known().filter(|(_, since)| since.elapsed() < KEPT_FOR);
+        let known = self.cached().filter(|(_, since)| since.elapsed() < STALE_MAX);
         known.map(|(set, _)| set).ok_or_else(|| asked.error.clone())
     }
 
-    async fn ask(&self) -> Result<JwkSet, String> {
+    async fn fetch(&self) -> Result<JwkSet, String> {
         let bytes = match &self.source {
-            KeySource::Url(url) => tokio::time::timeout(ASKED_WITHIN, download(url))
+            KeySource::Url(url) => tokio::time::timeout(FETCH_TIMEOUT, download(url))
                 .await
-                .map_err(|_| format!("{url} did not answer within {ASKED_WITHIN:?}"))?
+                .map_err(|_| format!("{url} did not answer within {FETCH_TIMEOUT:?}"))?
                 .map_err(|error| format!("{url}: {error}"))?,
             KeySource::File(path) => read(path).await?,
             KeySource::Secret(_) => return Err("a secret is not a key set".to_owned()),
@@ -248,8 +248,8 @@ mod tests {
     /// Returns the number of matching keys, or an error if the keys are unavailable.
     async fn count(keys: &Keys, kid: Option<u8>) -> Result<usize, String> {
         // A deadline later than any time that the tests advance the clock to.
-        let soon = std::time::Instant::now() + 2 * KEPT_FOR;
-        Ok(keys.fitting(&named(kid), soon).await?.len())
+        let soon = std::time::Instant::now() + 2 * STALE_MAX;
+        Ok(keys.matching(&named(kid), soon).await?.len())
     }
 
     fn file(dir: &tempfile::TempDir) -> (PathBuf, Keys) {
@@ -267,7 +267,7 @@ mod tests {
         std::fs::write(&path, set(&[2])).unwrap();
         // The set was just fetched, so it is not fetched again yet.
         assert_eq!(count(&keys, Some(2)).await, Ok(0));
-        tokio::time::advance(ASKED_EVERY).await;
+        tokio::time::advance(FETCH_INTERVAL_MIN).await;
         assert_eq!(count(&keys, Some(2)).await, Ok(1));
         assert_eq!(count(&keys, Some(1)).await, Ok(0));
         // While the source is unavailable, the cached set stays valid for a day.
@@ -275,7 +275,7 @@ mod tests {
         tokio::time::advance(FRESH_FOR).await;
         assert_eq!(count(&keys, Some(2)).await, Ok(1));
         assert_eq!(count(&keys, Some(3)).await, Ok(0));
-        tokio::time::advance(KEPT_FOR).await;
+        tokio::time::advance(STALE_MAX).await;
         assert!(count(&keys, Some(2)).await.is_err());
     }
 
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_does_not_wait_makes_nobody_ask_again() {
+    async fn a_timed_out_request_causes_no_second_fetch() {
         let asked = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&asked);
         let silent = move || {
@@ -307,7 +307,7 @@ mod tests {
         let keys = Keys::new(&KeySource::Url(url));
         for _ in 0..20 {
             let soon = std::time::Instant::now() + Duration::from_millis(20);
-            assert!(keys.fitting(&named(Some(1)), soon).await.is_err());
+            assert!(keys.matching(&named(Some(1)), soon).await.is_err());
         }
         assert!(asked.load(Ordering::Relaxed) <= 1);
         server.abort();
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_address_is_asked_once_for_all_and_its_answer_is_bounded() {
+    async fn a_url_is_fetched_once_and_its_response_is_bounded() {
         let asked = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&asked);
         let good = move || {
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_come_from_where_nobody_can_change_them_on_the_way() {
+    fn key_urls_must_be_https_or_loopback() {
         for address in [
             "https://a.example/keys",
             "http://127.0.0.1:1/k",

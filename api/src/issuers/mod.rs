@@ -27,7 +27,7 @@ const LEEWAY_S: u64 = 30;
 /// The maximum size of a token. Even tokens with many claims take only a few KiB.
 pub(crate) const JWT_BYTES_MAX: usize = 16 << 10;
 /// The OpenID Connect claim that holds the name a user has chosen.
-const USERNAME: &str = "preferred_username";
+const USERNAME_CLAIM: &str = "preferred_username";
 
 /// An external system whose tokens can be used to sign in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,10 +72,10 @@ impl fmt::Debug for KeySource {
 
 /// The result of verifying a token.
 #[derive(Debug)]
-pub(crate) struct Proven {
+pub(crate) struct VerifiedToken {
     pub(crate) identity: Identity,
     /// The user to create if no user has this identity.
-    pub(crate) new: Option<NewUser>,
+    pub(crate) new_user: Option<NewUser>,
     pub(crate) ttl_ms: u64,
 }
 
@@ -92,11 +92,11 @@ impl Issuers {
     }
 
     /// Verifies the token and returns the identity in it. Fails with 401 if the token is invalid.
-    pub(crate) async fn verify(&self, jwt: &str, deadline: Instant) -> Result<Proven, Problem> {
-        let header = decode_header(jwt).map_err(|error| refused(&error))?;
+    pub(crate) async fn verify(&self, jwt: &str, deadline: Instant) -> Result<VerifiedToken, Problem> {
+        let header = decode_header(jwt).map_err(|error| invalid_token(&error))?;
         // These claims are not verified yet. They only select the issuer whose keys are tried.
         let claimed: Map<String, Value> =
-            jsonwebtoken::dangerous::insecure_decode_claims(jwt).map_err(|error| refused(&error))?;
+            jsonwebtoken::dangerous::insecure_decode_claims(jwt).map_err(|error| invalid_token(&error))?;
         let issuer = claimed.get("iss").and_then(Value::as_str).unwrap_or_default();
         let found = self.0.iter().find(|(known, _)| known.issuer == issuer);
         let (issuer, keys) = found.ok_or_else(|| unauthenticated("no such issuer (`iss`) is configured"))?;
@@ -112,18 +112,18 @@ impl Issuers {
         validation.set_audience(&issuer.audience);
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
 
-        let fitting = keys.fitting(&header, deadline).await.map_err(|why| {
+        let fitting = keys.matching(&header, deadline).await.map_err(|why| {
             let detail = format!("the keys of {} are not available: {why}", issuer.issuer);
             Problem::new(Kind::NotReady, detail)
         })?;
         let mut error = unauthenticated("the issuer has no key with this `kid`");
         for key in &fitting {
             match decode::<Map<String, Value>>(jwt, key, &validation) {
-                Ok(token) => return issuer.proven(&token.claims, SystemTime::now()),
-                Err(why) if matches!(why.kind(), ErrorKind::InvalidSignature) => error = refused(&why),
+                Ok(token) => return issuer.read_claims(&token.claims, SystemTime::now()),
+                Err(why) if matches!(why.kind(), ErrorKind::InvalidSignature) => error = invalid_token(&why),
                 // The signature matched this secret, so trying the next one would only hide the real error.
-                Err(why) if matches!(issuer.keys, KeySource::Secret(_)) => return Err(refused(&why)),
-                Err(why) => error = refused(&why),
+                Err(why) if matches!(issuer.keys, KeySource::Secret(_)) => return Err(invalid_token(&why)),
+                Err(why) => error = invalid_token(&why),
             }
         }
         Err(error)
@@ -131,7 +131,7 @@ impl Issuers {
 }
 
 impl Issuer {
-    fn proven(&self, claims: &Map<String, Value>, now: SystemTime) -> Result<Proven, Problem> {
+    fn read_claims(&self, claims: &Map<String, Value>, now: SystemTime) -> Result<VerifiedToken, Problem> {
         let text = |claim: &str| claims.get(claim).and_then(Value::as_str);
         let subject = text("sub").unwrap_or_default();
         let identity = Identity {
@@ -141,10 +141,10 @@ impl Issuer {
         identity.check().map_err(|refused| unauthenticated(&refused.detail))?;
         let wanted = match &self.user_claim {
             Some(claim) => text(claim),
-            None => text(USERNAME),
+            None => text(USERNAME_CLAIM),
         };
         let new = self.create_users.then(|| NewUser {
-            user: name_of(wanted.unwrap_or(subject)),
+            user: derive_user_name(wanted.unwrap_or(subject)),
             display_name: text(&self.display_name_claim).and_then(display_name_of),
             avatar: text(&self.picture_claim)
                 .filter(|url| fields::avatar(url).is_ok())
@@ -156,9 +156,9 @@ impl Issuer {
             let now_ms = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
             ((ends_s * 1000.0) as u64).saturating_sub(now_ms)
         });
-        Ok(Proven {
+        Ok(VerifiedToken {
             identity,
-            new,
+            new_user: new,
             ttl_ms: ttl_ms.clamp(SESSION_TTL_MS_MIN, SESSION_TTL_MS_MAX),
         })
     }
@@ -166,7 +166,7 @@ impl Issuer {
 
 /// Returns a valid user name that is as close to `wanted` as possible. If the name is taken, the state machine picks
 /// another.
-fn name_of(wanted: &str) -> String {
+fn derive_user_name(wanted: &str) -> String {
     let is_separator = |c: char| c.is_whitespace() || c.is_control() || c == '/';
     let parts: Vec<&str> = wanted.split(is_separator).filter(|part| !part.is_empty()).collect();
     let name: String = parts.join("-").nfc().collect();
@@ -186,7 +186,7 @@ fn unauthenticated(why: &str) -> Problem {
     Problem::unauthenticated(format!("jwt: {why}"))
 }
 
-fn refused(error: &jsonwebtoken::errors::Error) -> Problem {
+fn invalid_token(error: &jsonwebtoken::errors::Error) -> Problem {
     unauthenticated(&match error.kind() {
         ErrorKind::ExpiredSignature => "the token has expired (`exp`)".to_owned(),
         ErrorKind::ImmatureSignature => "the token is not valid yet (`nbf`)".to_owned(),

@@ -8,21 +8,21 @@ use quorate_state_machine::consumers::DELIVERIES_MAX;
 use quorate_state_machine::files::MESSAGE_FILES_MAX;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, LOCK_DATA_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, NEW_ROOM_MEMBERS_MAX,
-    ROOMS_READ_MAX,
+    RECEIPT_ROOMS_MAX,
 };
 use quorate_state_machine::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
 use quorate_state_machine::user_data::VALUE_BYTES_MAX;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::free::{FreeObject, FreeValue, LastWins};
+use super::free::{CanonicalObject, CanonicalValue, LastWins};
 use super::lists::{List, Map, Set};
-use super::{OnlyObject, present};
+use super::{OnlyObject, non_null};
 
-pub(crate) type Attributes = FreeObject<ATTRIBUTES_BYTES_MAX>;
-pub(crate) type MessageAttributes = FreeObject<MESSAGE_ATTRIBUTES_BYTES_MAX>;
-pub(crate) type LockData = FreeValue<LOCK_DATA_BYTES_MAX>;
-pub(crate) type StoredValue = FreeValue<VALUE_BYTES_MAX>;
+pub(crate) type Attributes = CanonicalObject<ATTRIBUTES_BYTES_MAX>;
+pub(crate) type MessageAttributes = CanonicalObject<MESSAGE_ATTRIBUTES_BYTES_MAX>;
+pub(crate) type LockData = CanonicalValue<LOCK_DATA_BYTES_MAX>;
+pub(crate) type StoredValue = CanonicalValue<VALUE_BYTES_MAX>;
 pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
 pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
 pub(crate) type Operations = List<LastWins<TxnOperation>, OPERATIONS_MAX>;
@@ -36,21 +36,21 @@ type Events = Set<{ wire::CHANGE_EVENTS.len() }>;
 #[serde(deny_unknown_fields)]
 pub(crate) struct BatchPost {
     pub(crate) text: String,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) client_id: Option<String>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) kind: Option<String>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) reply_to: Option<u64>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) attributes: Option<MessageAttributes>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) sender: Option<String>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) sent_at: Option<String>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<u64>,
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) mentions: Option<wire::Mentions>,
     #[serde(default, skip_serializing_if = "List::is_empty")]
     pub(crate) files: Files,
@@ -74,13 +74,13 @@ pub(crate) struct PostBatch {
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewUser {
     pub(crate) user: String,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) display_name: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) email: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) password: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) attributes: Option<Attributes>,
 }
 
@@ -89,18 +89,18 @@ pub(crate) struct NewUser {
 pub(crate) struct NewRoom {
     pub(crate) room: String,
     pub(crate) kind: wire::RoomKind,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) title: Option<String>,
     #[serde(default)]
     pub(crate) members: List<String, NEW_ROOM_MEMBERS_MAX>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) attributes: Option<Attributes>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Receipts {
-    pub(crate) rooms: Map<wire::Receipt, ROOMS_READ_MAX>,
+    pub(crate) rooms: Map<wire::Receipt, RECEIPT_ROOMS_MAX>,
 }
 
 #[derive(Deserialize)]
@@ -112,9 +112,9 @@ pub(crate) struct NewData {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PushTarget {
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) url: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) web_push: Option<LastWins<WebPush>>,
 }
 
@@ -129,7 +129,7 @@ pub(crate) struct WebPush {
 #[serde(deny_unknown_fields)]
 pub(crate) struct NotificationSettings {
     pub(crate) level: wire::NotificationLevel,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) quiet_hours: Option<LastWins<wire::QuietHours>>,
 }
 
@@ -138,11 +138,11 @@ pub(crate) struct NotificationSettings {
 pub(crate) struct AcquireLock {
     pub(crate) owner: String,
     pub(crate) ttl_ms: u64,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) wait_ms: Option<u64>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) mode: Option<wire::LockMode>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) data: Option<LockData>,
 }
 
@@ -150,7 +150,7 @@ pub(crate) struct AcquireLock {
 #[serde(deny_unknown_fields)]
 pub(crate) struct PutCandidate {
     pub(crate) ttl_ms: u64,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) data: Option<LockData>,
 }
 
@@ -159,9 +159,9 @@ pub(crate) struct PutCandidate {
 pub(crate) struct PutInstance {
     pub(crate) address: String,
     pub(crate) ttl_ms: u64,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) health: Option<wire::InstanceHealth>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) attributes: Option<Attributes>,
 }
 
@@ -169,22 +169,22 @@ pub(crate) struct PutInstance {
 #[serde(deny_unknown_fields)]
 pub(crate) struct PutRecord {
     pub(crate) value: StoredValue,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) ttl_ms: Option<u64>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct PutGroup {
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "non_null")]
     pub(crate) position: Option<String>,
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "non_null")]
     pub(crate) room: Option<String>,
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "non_null")]
     pub(crate) events: Option<Events>,
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "non_null")]
     pub(crate) visibility_ms: Option<u64>,
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "non_null")]
     pub(crate) attempts_max: Option<u32>,
 }
 
@@ -198,16 +198,16 @@ pub(crate) struct Acknowledge {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Nack {
     pub(crate) ids: Deliveries,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) delay_ms: Option<u64>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) reason: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Requeue {
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) positions: Option<Deliveries>,
 }
 
@@ -215,9 +215,9 @@ pub(crate) struct Requeue {
 #[serde(deny_unknown_fields)]
 pub(crate) struct PutHook {
     pub(crate) url: String,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) room: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) events: Option<Events>,
 }
 
@@ -236,6 +236,6 @@ pub(crate) struct Txn {
 pub(crate) struct TxnOperation {
     pub(crate) method: wire::TxnMethod,
     pub(crate) path: String,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     pub(crate) body: Option<Box<RawValue>>,
 }

@@ -13,7 +13,7 @@ const END_BYTES: usize = 512;
 /// Returns a message that names the field and what was expected there. `serde` provides its errors only as text, so the
 /// values are removed from that text.
 pub(super) fn explain(path: &Path, error: &serde_json::Error) -> String {
-    let mut message = Ends(String::new());
+    let mut message = HeadAndTail(String::new());
     write!(message, "{error}").expect("writing to a string cannot fail");
     let mut field = String::new();
     for segment in path {
@@ -52,9 +52,9 @@ fn without_value(message: &str) -> String {
 
 /// A writer that keeps only the two ends of a long text. Once escaped, a string from a body can be six times as long as
 /// the body.
-struct Ends(String);
+struct HeadAndTail(String);
 
-impl Write for Ends {
+impl Write for HeadAndTail {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         let head = text.floor_char_boundary(END_BYTES);
         let tail = text.floor_char_boundary(text.len().saturating_sub(END_BYTES)).max(head);

@@ -30,15 +30,15 @@ impl<T, const MAX: usize> Default for List<T, MAX> {
     }
 }
 
-struct Reader<T>(PhantomData<T>);
+struct BoundedVisitor<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>, const MAX: usize> Deserialize<'de> for List<T, MAX> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_seq(Reader::<Self>(PhantomData))
+        deserializer.deserialize_seq(BoundedVisitor::<Self>(PhantomData))
     }
 }
 
-impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for Reader<List<T, MAX>> {
+impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for BoundedVisitor<List<T, MAX>> {
     type Value = List<T, MAX>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -60,11 +60,11 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for Reader<List<T,
 
 impl<'de, const MAX: usize> Deserialize<'de> for Set<MAX> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_seq(Reader::<Self>(PhantomData))
+        deserializer.deserialize_seq(BoundedVisitor::<Self>(PhantomData))
     }
 }
 
-impl<'de, const MAX: usize> Visitor<'de> for Reader<Set<MAX>> {
+impl<'de, const MAX: usize> Visitor<'de> for BoundedVisitor<Set<MAX>> {
     type Value = Set<MAX>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -84,11 +84,11 @@ impl<'de, const MAX: usize> Visitor<'de> for Reader<Set<MAX>> {
 
 impl<'de, T: Deserialize<'de>, const MAX: usize> Deserialize<'de> for Map<T, MAX> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Reader::<Self>(PhantomData))
+        deserializer.deserialize_map(BoundedVisitor::<Self>(PhantomData))
     }
 }
 
-impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for Reader<Map<T, MAX>> {
+impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for BoundedVisitor<Map<T, MAX>> {
     type Value = Map<T, MAX>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -17,7 +17,7 @@ struct Extent {
 
 /// A value in an [`Outline`]. The default has an empty text and represents an absent value.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Part<'a> {
+pub(crate) struct JsonSlice<'a> {
     pub(crate) text: &'a str,
     extents: &'a [Extent],
 }
@@ -38,15 +38,15 @@ impl<'a> Outline<'a> {
         Self { text, extents }
     }
 
-    pub(crate) fn whole(&self) -> Part<'_> {
-        Part {
+    pub(crate) fn root(&self) -> JsonSlice<'_> {
+        JsonSlice {
             text: self.text,
             extents: &self.extents,
         }
     }
 }
 
-impl Part<'_> {
+impl JsonSlice<'_> {
     /// Returns the elements of an array, or the alternating quoted keys and values of an object. Other values have no
     /// children.
     pub(crate) fn children(self) -> impl Iterator<Item = Self> {
@@ -129,7 +129,7 @@ fn punctuation(text: &str) -> impl Iterator<Item = (usize, u8)> {
 mod tests {
     use super::*;
 
-    fn children(part: Part<'_>) -> Vec<&str> {
+    fn children(part: JsonSlice<'_>) -> Vec<&str> {
         part.children().map(|child| child.text).collect()
     }
 
@@ -138,7 +138,7 @@ mod tests {
     fn a_level_is_walked_without_reading_the_levels_below() {
         let mut outline = Outline::of(r#"[[[1],22],{"a":3},4]"#);
         outline.text = r#"[["??????,{"?????,4]"#;
-        assert_eq!(children(outline.whole()), [r#"["??????"#, r#"{"?????"#, "4"]);
+        assert_eq!(children(outline.root()), [r#"["??????"#, r#"{"?????"#, "4"]);
     }
 
     #[test]
@@ -156,14 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_in_strings_does_not_count() {
+    fn punctuation_in_strings_is_ignored() {
         let text = r#"{"a\"[":[1,{"b":-2.5}],"c":"\\","d":"],7:{","e":[],"f":1e+30}"#;
         let expected = r#""a\"[" [1,{"b":-2.5}] "c" "\\" "d" "],7:{" "e" [] "f" 1e+30"#;
-        assert_eq!(children(Outline::of(text).whole()).join(" "), expected);
+        assert_eq!(children(Outline::of(text).root()).join(" "), expected);
         assert_eq!((depth(text), numbers(text).collect()), (3, vec![1.0, -2.5, 1e30]));
         assert_eq!((depth("7"), numbers("7").collect()), (0, vec![7.0]));
         for childless in ["", "7", "\"[1]\"", "[]", "{}"] {
-            assert_eq!(children(Outline::of(childless).whole()).len(), 0, "{childless}");
+            assert_eq!(children(Outline::of(childless).root()).len(), 0, "{childless}");
         }
     }
 }

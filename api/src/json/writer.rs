@@ -31,7 +31,7 @@ impl Object {
     /// Adds a nested object, or nothing if `object` is `None`.
     pub(crate) fn object(self, name: &str, object: impl Into<Option<Self>>) -> Self {
         match object.into() {
-            Some(object) => self.written(name, &object.end()),
+            Some(object) => self.encoded(name, &object.finish()),
             None => self,
         }
     }
@@ -41,7 +41,7 @@ impl Object {
         self.0.push(b'[');
         for (n, object) in objects.enumerate() {
             self.0.extend((n > 0).then_some(b','));
-            self.0.extend_from_slice(&object.end());
+            self.0.extend_from_slice(&object.finish());
         }
         self.0.push(b']');
         self
@@ -52,19 +52,19 @@ impl Object {
         // Earlier releases could store this key. A client that uses `serde_json` would fail on the whole response.
         let is_readable = |text: &&str| is_json(text) && !text.contains(r#"{"$serde_json::private::RawValue""#);
         match text.filter(is_readable) {
-            Some(text) => self.written(name, text.as_bytes()),
+            Some(text) => self.encoded(name, text.as_bytes()),
             None => self,
         }
     }
 
-    pub(crate) fn written(mut self, name: &str, json: &[u8]) -> Self {
+    pub(crate) fn encoded(mut self, name: &str, json: &[u8]) -> Self {
         self.name(name);
         self.0.extend_from_slice(json);
         self
     }
 
     /// Closes the object and returns its bytes. The object must have at least one field.
-    pub(crate) fn end(mut self) -> Vec<u8> {
+    pub(crate) fn finish(mut self) -> Vec<u8> {
         self.0.push(b'}');
         self.0
     }

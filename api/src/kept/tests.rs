@@ -4,7 +4,7 @@ use prometheus::Registry;
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::{
     Caller, Code, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EditMessage, EntryMeta, Envelope, GetPage,
-    Memory, MemoryView, Message, NewMessage, Overlay, Page, PageEnds, PageSink, PutMember, Query, RaiseVersion,
+    Memory, MemoryView, Message, NewMessage, Overlay, Page, PageBounds, PageSink, PutMember, Query, RaiseVersion,
     RedactMessage, RemoveMember, RoomKind, SendMessages, Seq, SpaceId, VERSION_MAX, apply, query,
 };
 
@@ -100,22 +100,22 @@ impl World {
     }
 }
 
-fn kept() -> (KeptMessages, Metrics) {
+fn new_cache() -> (MessageCache, Metrics) {
     let metrics = Metrics::new(Registry::new());
-    (KeptMessages::new(&metrics), metrics)
+    (MessageCache::new(&metrics), metrics)
 }
 
 /// A request for a page.
 #[derive(Debug)]
-struct Asked<'a> {
+struct PageRequest<'a> {
     caller: Caller,
     room: &'a str,
     from: Page,
     limit: u32,
 }
 
-impl Asked<'_> {
-    fn put_to(&self, state: &MemoryView, sink: &mut (dyn PageSink + Send)) -> Result<PageEnds, Code> {
+impl PageRequest<'_> {
+    fn run(&self, state: &MemoryView, sink: &mut (dyn PageSink + Send)) -> Result<PageBounds, Code> {
         let mut asked = Query {
             space: SpaceId::MAIN,
             caller: self.caller.clone(),
@@ -131,8 +131,8 @@ impl Asked<'_> {
     }
 }
 
-fn page_of(caller: Caller, room: &str, from: Page, limit: u32) -> Asked<'_> {
-    Asked {
+fn page_of(caller: Caller, room: &str, from: Page, limit: u32) -> PageRequest<'_> {
+    PageRequest {
         caller,
         room,
         from,
@@ -141,32 +141,32 @@ fn page_of(caller: Caller, room: &str, from: Page, limit: u32) -> Asked<'_> {
 }
 
 /// Returns the page, encoded through the cache as a JSON array, or the code of the refusal.
-fn written(kept: &KeptMessages, state: &MemoryView, asked: &Asked<'_>) -> Result<String, Code> {
-    struct Sink<'a>(&'a KeptMessages, Vec<u8>);
+fn encoded(kept: &MessageCache, state: &MemoryView, asked: &PageRequest<'_>) -> Result<String, Code> {
+    struct Sink<'a>(&'a MessageCache, Vec<u8>);
     impl PageSink for Sink<'_> {
         fn take(&mut self, page: &StoredPage<'_>) -> Result<(), Fatal> {
             self.0.write(page, &mut self.1)
         }
     }
     let mut sink = Sink(kept, Vec::new());
-    let answer = asked.put_to(state, &mut sink);
+    let answer = asked.run(state, &mut sink);
     let text = String::from_utf8(sink.1).unwrap();
     assert!(answer.is_ok() || text.is_empty(), "a refused page must write nothing");
     answer.map(|_| format!("[{text}]"))
 }
 
 /// Returns the page as serde encodes it, without the cache.
-fn expected(state: &MemoryView, asked: &Asked<'_>) -> Result<String, Code> {
+fn expected(state: &MemoryView, asked: &PageRequest<'_>) -> Result<String, Code> {
     let mut messages: Vec<Message> = Vec::new();
-    asked.put_to(state, &mut messages)?;
-    let messages: Vec<_> = messages.into_iter().map(message::on_the_wire).collect();
+    asked.run(state, &mut messages)?;
+    let messages: Vec<_> = messages.into_iter().map(message::to_wire).collect();
     Ok(serde_json::to_string(&messages).unwrap())
 }
 
 /// A deterministic random number generator.
-struct Chance(u64);
+struct SeededRng(u64);
 
-impl Chance {
+impl SeededRng {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 = self
             .0
@@ -179,12 +179,12 @@ impl Chance {
 /// Rooms are deleted and recreated, members join and leave, and messages are edited and redacted. All readers share one
 /// cache but read different states, as they would on a leader, on a lagging follower, or around a snapshot.
 #[test]
-fn a_page_is_what_its_state_says_whoever_has_read_before() {
+fn a_page_matches_its_state_regardless_of_earlier_readers() {
     let (mut hits, mut edits) = (0, 0);
     for seed in 1..=20 {
-        let mut chance = Chance(seed);
+        let mut chance = SeededRng(seed);
         let mut world = World::new();
-        let (kept, metrics) = kept();
+        let (kept, metrics) = new_cache();
         for step in 0..400 {
             let room = ROOMS[chance.below(2) as usize];
             let (seq, user) = (chance.below(40) + 1, USERS[chance.below(3) as usize].to_owned());
@@ -239,7 +239,7 @@ fn a_page_is_what_its_state_says_whoever_has_read_before() {
                 let limit = [1, 7, 50, 101][chance.below(4) as usize];
                 let asked = page_of(caller, ROOMS[chance.below(2) as usize], from, limit);
                 assert_eq!(
-                    written(&kept, state, &asked),
+                    encoded(&kept, state, &asked),
                     expected(state, &asked),
                     "seed {seed} step {step} {asked:?}"
                 );
@@ -255,20 +255,20 @@ fn a_page_is_what_its_state_says_whoever_has_read_before() {
 
 /// An edit invalidates the room's cached messages, and an earlier state does not use what a later state has cached.
 #[test]
-fn an_edit_voids_what_is_kept_of_its_room_and_of_no_other() {
+fn an_edit_invalidates_only_its_own_room() {
     let mut world = World::new();
-    let (kept, metrics) = kept();
+    let (kept, metrics) = new_cache();
     for room in ROOMS {
         world.send(room, &["one".to_owned(), "two".to_owned()]);
     }
     let asked = ROOMS.map(|room| page_of(Caller::Root, room, Page::Newest, 50));
     let read = |state: &MemoryView| {
-        let before = (metrics.messages_written.get(), metrics.messages_reused.get());
+        let before = (metrics.messages_encoded.get(), metrics.messages_reused.get());
         for asked in &asked {
-            assert_eq!(written(&kept, state, asked), expected(state, asked));
+            assert_eq!(encoded(&kept, state, asked), expected(state, asked));
         }
         (
-            metrics.messages_written.get() - before.0,
+            metrics.messages_encoded.get() - before.0,
             metrics.messages_reused.get() - before.1,
         )
     };
@@ -285,9 +285,9 @@ fn an_edit_voids_what_is_kept_of_its_room_and_of_no_other() {
 
 /// The check for edits reads a limited number of events. After more membership changes than that, it assumes an edit.
 #[test]
-fn many_events_void_what_is_kept_and_a_few_do_not() {
+fn many_events_invalidate_the_cache_and_a_few_do_not() {
     let mut world = World::new();
-    let (kept, metrics) = kept();
+    let (kept, metrics) = new_cache();
     world.send("tea", &["one".to_owned()]);
     let asked = page_of(Caller::Root, "tea", Page::Newest, 50);
     let mut reused_after = |comings: usize| {
@@ -308,7 +308,7 @@ fn many_events_void_what_is_kept_and_a_few_do_not() {
         }
         let before = metrics.messages_reused.get();
         let state = world.now();
-        assert_eq!(written(&kept, &state, &asked), expected(&state, &asked));
+        assert_eq!(encoded(&kept, &state, &asked), expected(&state, &asked));
         metrics.messages_reused.get() - before
     };
     assert_eq!(reused_after(0), 0);
@@ -318,9 +318,9 @@ fn many_events_void_what_is_kept_and_a_few_do_not() {
 }
 
 #[test]
-fn what_is_kept_has_a_bound_and_what_is_read_stays() {
+fn the_cache_is_bounded_and_keeps_hot_messages() {
     let mut world = World::new();
-    let (kept, metrics) = kept();
+    let (kept, metrics) = new_cache();
     let long = "x".repeat(20_000);
     // Send twice as much as fits in the room's shard.
     let messages = (2 * SHARD_BYTES_MAX / long.len()) as u64;
@@ -331,8 +331,8 @@ fn what_is_kept_has_a_bound_and_what_is_read_stays() {
     let read = |seq: u64| {
         let before = metrics.messages_reused.get();
         let asked = page_of(Caller::Root, "tea", Page::After(Seq(seq - 1)), 1);
-        assert_eq!(written(&kept, &state, &asked), expected(&state, &asked));
-        let bytes = usize::try_from(metrics.messages_kept_bytes.get()).unwrap();
+        assert_eq!(encoded(&kept, &state, &asked), expected(&state, &asked));
+        let bytes = usize::try_from(metrics.message_cache_bytes.get()).unwrap();
         assert!(bytes <= SHARD_BYTES_MAX, "{bytes}");
         metrics.messages_reused.get() > before
     };
@@ -341,6 +341,6 @@ fn what_is_kept_has_a_bound_and_what_is_read_stays() {
         assert!(seq == 1 || read(1), "a frequently read message stays cached");
     }
     assert!(read(messages), "the last message is cached");
-    let bytes = usize::try_from(metrics.messages_kept_bytes.get()).unwrap();
+    let bytes = usize::try_from(metrics.message_cache_bytes.get()).unwrap();
     assert!(bytes > SHARD_BYTES_MAX / 3, "{bytes}");
 }

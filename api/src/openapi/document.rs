@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::parameters;
 use super::schemas::Schemas;
-use crate::operation::{Answer, BodyRule, Content, Operation, REDIRECT, Rule};
+use crate::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpec, RouteKind};
 use crate::problem::Kind;
 
 const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fields without a value are omitted, \
@@ -17,7 +17,7 @@ const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fi
                      unlisted path returns 404, and an unlisted method returns 405 with `Allow`. See docs/API.md \
                      and docs/BUS.md for details.";
 
-pub(super) fn of(operations: &[Arc<Operation>]) -> Value {
+pub(super) fn generate(operations: &[Arc<Operation>]) -> Value {
     let mut writer = Writer {
         schemas: Schemas::new(),
         parameters: BTreeMap::new(),
@@ -80,27 +80,27 @@ impl Writer {
             "parameters": self.parameters(operation),
             "responses": self.responses(operation),
         });
-        if !operation.about.is_empty() {
-            written["description"] = operation.about.into();
+        if !operation.description.is_empty() {
+            written["description"] = operation.description.into();
         }
-        if operation.is_step {
+        if operation.allowed_in_transactions {
             written["x-quorate-in-transactions"] = true.into();
         }
-        if operation.rule != Rule::Probe {
+        if operation.rule != RouteKind::Probe {
             // A token is optional, because open mode needs none.
             written["security"] = json!([{"session": []}, {}]);
         }
-        if operation.rule == Rule::Write(BodyRule::Streamed) {
+        if operation.rule == RouteKind::Write(BodyKind::Streamed) {
             let content = json!({"schema": {"type": "string", "format": "binary"}});
             written["requestBody"] = json!({"required": true, "content": {"application/octet-stream": content}});
         }
-        if let (Rule::Write(rule), Some(schema)) = (operation.rule, operation.body) {
-            let content = json!({"schema": self.schemas.of_request(schema)});
+        if let (RouteKind::Write(rule), Some(schema)) = (operation.rule, operation.body) {
+            let content = json!({"schema": self.schemas.for_request(schema)});
             let mut body = json!({
-                "required": rule != BodyRule::OptionalJson,
+                "required": rule != BodyKind::OptionalJson,
                 "content": {"application/json": content},
             });
-            if rule == BodyRule::MergePatch {
+            if rule == BodyKind::MergePatch {
                 body["content"]["application/merge-patch+json"] = content;
                 body["description"] =
                     "RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively.".into();
@@ -130,25 +130,25 @@ impl Writer {
                 if parameter["in"] != "header" && self.parameters.get(&key).is_some_and(|first| *first != parameter) {
                     key = format!("{key}-of-{}", operation.id);
                 }
-                share(&mut self.parameters, "parameters", &key, parameter)
+                add_component(&mut self.parameters, "parameters", &key, parameter)
             })
             .collect()
     }
 
     fn responses(&mut self, operation: &Operation) -> Map<String, Value> {
         let mut responses = Map::new();
-        for answer in &operation.answers {
-            responses.insert(answer.status.to_string(), self.answer(answer));
+        for answer in &operation.responses {
+            responses.insert(answer.status.to_string(), self.response(answer));
         }
         if operation.takes(REDIRECT) {
             let mut headers = operation.standard_headers();
             headers.push(header::LOCATION);
-            let redirect = Answer {
+            let redirect = ResponseSpec {
                 status: 307,
                 content: Content::Nothing,
                 headers,
             };
-            responses.insert("307".to_owned(), self.answer(&redirect));
+            responses.insert("307".to_owned(), self.response(&redirect));
         }
         let mut by_status: BTreeMap<u16, Vec<Kind>> = BTreeMap::new();
         for kind in &operation.errors {
@@ -160,7 +160,7 @@ impl Writer {
         responses
     }
 
-    fn answer(&mut self, answer: &Answer) -> Value {
+    fn response(&mut self, answer: &ResponseSpec) -> Value {
         let about = match answer.status {
             201 => "Created.",
             202 => "Accepted. The work continues in the background.",
@@ -175,7 +175,7 @@ impl Writer {
         match answer.content {
             Content::Nothing => {}
             Content::Json(schema) => {
-                written["content"] = json!({"application/json": {"schema": self.schemas.of_answer(schema)}});
+                written["content"] = json!({"application/json": {"schema": self.schemas.for_response(schema)}});
             }
             Content::Text(media_type) => {
                 written["content"] = json!({media_type: {"schema": {"type": "string"}}});
@@ -185,8 +185,8 @@ impl Writer {
             // OpenAPI cannot describe WebSocket frames, so use an extension.
             Content::Socket { requests, answers } => {
                 written["x-quorate-frames"] = json!({
-                    "client": self.schemas.of_answer(requests),
-                    "server": self.schemas.of_answer(answers),
+                    "client": self.schemas.for_response(requests),
+                    "server": self.schemas.for_response(answers),
                 });
             }
             // OpenAPI 3.1 cannot describe the events of a stream, so use an extension.
@@ -195,7 +195,7 @@ impl Writer {
                              `x-quorate-events` has the schema of each event's data.";
                 written["content"] = json!({"text/event-stream": {
                     "schema": {"type": "string", "description": about},
-                    "x-quorate-events": self.schemas.of_answer(events),
+                    "x-quorate-events": self.schemas.for_response(events),
                 }});
             }
         }
@@ -226,18 +226,21 @@ impl Writer {
             }}},
         });
         let class = match operation.rule {
-            Rule::Probe => "probe",
-            Rule::Read => "read",
-            Rule::Write(_) => "write",
+            RouteKind::Probe => "probe",
+            RouteKind::Read => "read",
+            RouteKind::Write(_) => "write",
         };
         let key = format!("{class}-{status}-{}", codes.join("-"));
-        share(&mut self.responses, "responses", &key, written)
+        add_component(&mut self.responses, "responses", &key, written)
     }
 
     fn headers(&mut self, names: &[header::HeaderName]) -> Map<String, Value> {
         let shared = names.iter().map(|name| {
-            let (written, header) = parameters::of_answer(name);
-            (written.to_owned(), share(&mut self.headers, "headers", written, header))
+            let (written, header) = parameters::response_header(name);
+            (
+                written.to_owned(),
+                add_component(&mut self.headers, "headers", written, header),
+            )
         });
         shared.collect()
     }
@@ -261,7 +264,7 @@ fn key_of(parameter: &Value) -> String {
 ///
 /// # Panics
 /// If a different value already has the same key.
-fn share(components: &mut BTreeMap<String, Value>, kind: &str, key: &str, value: Value) -> Value {
+fn add_component(components: &mut BTreeMap<String, Value>, kind: &str, key: &str, value: Value) -> Value {
     let shared = components.entry(key.to_owned()).or_insert_with(|| value.clone());
     assert_eq!(*shared, value, "two {kind} are called {key}");
     json!({"$ref": format!("#/components/{kind}/{key}")})

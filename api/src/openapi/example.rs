@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 /// The maximum nesting depth of an example. The document's references are three levels deep, and one is recursive.
 const DEPTH_MAX: usize = 6;
 
-pub(super) fn of(schema: &Value, document: &Value) -> Value {
+pub(super) fn generate(schema: &Value, document: &Value) -> Value {
     at_depth(schema, document, DEPTH_MAX)
 }
 

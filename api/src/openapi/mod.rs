@@ -29,12 +29,15 @@ impl Description {
     /// Sets the operations. Call this once, when the route table is complete. They cannot be passed to a constructor,
     /// because they include the routes that serve this description.
     pub(crate) fn set(&self, operations: Vec<Arc<Operation>>) {
-        assert!(self.operations.set(operations).is_ok(), "the operations are set only once");
+        assert!(
+            self.operations.set(operations).is_ok(),
+            "the operations are set only once"
+        );
     }
 
     fn document(&self) -> &Value {
         self.document.get_or_init(|| {
-            document::of(
+            document::generate(
                 self.operations
                     .get()
                     .expect("the operations are set before the first request"),
@@ -52,7 +55,7 @@ impl Description {
     }
 
     pub(crate) fn html(&self) -> Bytes {
-        self.html.get_or_init(|| page::of(self.document()).into()).clone()
+        self.html.get_or_init(|| page::render(self.document()).into()).clone()
     }
 }
 

@@ -23,12 +23,12 @@ summary{cursor:pointer}
 b{display:inline-block;min-width:4.5em}";
 
 /// Renders the page, with the sections in the same order as in the document.
-pub(super) fn of(document: &Value) -> String {
+pub(super) fn render(document: &Value) -> String {
     let mut page = Page {
         document,
         html: String::new(),
     };
-    page.whole();
+    page.render();
     page.html
 }
 
@@ -38,10 +38,10 @@ struct Page<'a> {
 }
 
 /// Method, path and operation.
-type Shown<'a> = (String, &'a str, &'a Value);
+type OperationEntry<'a> = (String, &'a str, &'a Value);
 
 impl<'a> Page<'a> {
-    fn whole(&mut self) {
+    fn render(&mut self) {
         let info = &self.document["info"];
         let (title, version) = (escape(text(&info["title"])), escape(text(&info["version"])));
         self.put(&format!(
@@ -65,7 +65,7 @@ impl<'a> Page<'a> {
     }
 
     /// The operations by tag.
-    fn sections(&self) -> Vec<(&'a str, Vec<Shown<'a>>)> {
+    fn sections(&self) -> Vec<(&'a str, Vec<OperationEntry<'a>>)> {
         let document = self.document;
         let all = || {
             object(&document["paths"]).flat_map(|(path, item)| {
@@ -83,7 +83,7 @@ impl<'a> Page<'a> {
         .collect()
     }
 
-    fn contents(&mut self, sections: &[(&str, Vec<Shown<'_>>)]) {
+    fn contents(&mut self, sections: &[(&str, Vec<OperationEntry<'_>>)]) {
         self.put("<nav>\n");
         for (tag, operations) in sections {
             self.put(&format!(
@@ -104,7 +104,7 @@ impl<'a> Page<'a> {
         self.put("<h3><a href=\"#schemas\">Schemas</a></h3>\n</nav>\n");
     }
 
-    fn operation(&mut self, (method, path, operation): &Shown<'a>) {
+    fn operation(&mut self, (method, path, operation): &OperationEntry<'a>) {
         self.put(&format!(
             "<article id=\"{}\">\n<h3><b>{method}</b> <code>{}</code></h3>\n<p>{}. {}</p>\n",
             text(&operation["operationId"]),
@@ -124,7 +124,7 @@ impl<'a> Page<'a> {
         }
         self.put("<h4>Responses</h4>\n<table>\n");
         for (status, response) in object(&operation["responses"]) {
-            self.answer(status, self.resolved(response));
+            self.response(status, self.resolved(response));
         }
         self.put("</table>\n</article>\n");
     }
@@ -147,7 +147,7 @@ impl<'a> Page<'a> {
     /// Renders the type of a body and an example.
     fn body(&mut self, content: &Value) {
         let schema = &content["schema"];
-        let example = serde_json::to_string_pretty(&example::of(schema, self.document)).unwrap_or_default();
+        let example = serde_json::to_string_pretty(&example::generate(schema, self.document)).unwrap_or_default();
         self.put(&format!(
             "<p>{}</p>\n<pre>{}</pre>\n",
             self.type_of(schema),
@@ -155,7 +155,7 @@ impl<'a> Page<'a> {
         ));
     }
 
-    fn answer(&mut self, status: &str, response: &Value) {
+    fn response(&mut self, status: &str, response: &Value) {
         let content = object(&response["content"]).next();
         let what = match content {
             Some((media_type, _)) if media_type == "application/problem+json" => {
@@ -197,7 +197,7 @@ impl<'a> Page<'a> {
             } else {
                 self.put(&format!("<p>{}</p>\n", self.type_of(schema)));
             }
-            let example = serde_json::to_string_pretty(&example::of(schema, self.document)).unwrap_or_default();
+            let example = serde_json::to_string_pretty(&example::generate(schema, self.document)).unwrap_or_default();
             self.put(&format!("<pre>{}</pre>\n</article>\n", escape(&example)));
         }
         self.put("</section>\n");

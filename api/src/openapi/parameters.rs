@@ -12,7 +12,7 @@ use crate::header_names::{
     X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
 use crate::headers::REQUEST_TIMEOUT_MAX_MS;
-use crate::operation::{Need, Operation, Parameter};
+use crate::operation::{Occurrence, Operation, Parameter};
 use crate::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 
 /// Describes a path parameter. Common names such as `{room}` have a default description.
@@ -22,12 +22,12 @@ use crate::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 pub(super) fn in_path(name: &str, operation: &Operation, schemas: &mut Schemas) -> Value {
     let own = operation.segments.iter().find(|segment| segment.name == name);
     let (schema, about) = match name {
-        _ if let Some(segment) = own => (schemas.of_request(segment.schema), segment.about),
-        "user" => (schemas.one::<Name>(), "The user's name, percent-encoded."),
-        "room" => (schemas.one::<Name>(), "The room's name, percent-encoded."),
-        "seq" => (schemas.one::<Seq>(), "The message's number in its room."),
-        "lock" => (schemas.one::<Name>(), "The lock's name, percent-encoded."),
-        "id" => (schemas.one::<NodeId>(), "The node's id."),
+        _ if let Some(segment) = own => (schemas.for_request(segment.schema), segment.about),
+        "user" => (schemas.for_type::<Name>(), "The user's name, percent-encoded."),
+        "room" => (schemas.for_type::<Name>(), "The room's name, percent-encoded."),
+        "seq" => (schemas.for_type::<Seq>(), "The message's number in its room."),
+        "lock" => (schemas.for_type::<Name>(), "The lock's name, percent-encoded."),
+        "id" => (schemas.for_type::<NodeId>(), "The node's id."),
         other => panic!("the path parameter {{{other}}} has no description"),
     };
     json!({"name": name, "in": "path", "required": true, "description": about, "schema": schema})
@@ -39,13 +39,13 @@ pub(super) fn in_query(parameter: &Parameter) -> Value {
         name,
         about,
         schema,
-        need,
+        occurrence: need,
     } = parameter;
     let mut written = json!({"name": name, "in": "query", "description": about, "schema": schema()});
     match need {
-        Need::Optional | Need::Repeated => {}
-        Need::Required => written["required"] = true.into(),
-        Need::MayBeEmpty => written["allowEmptyValue"] = true.into(),
+        Occurrence::Optional | Occurrence::Repeated => {}
+        Occurrence::Required => written["required"] = true.into(),
+        Occurrence::MayBeEmpty => written["allowEmptyValue"] = true.into(),
     }
     written
 }
@@ -128,10 +128,14 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
 ///
 /// # Panics
 /// If the header is not listed here.
-pub(super) fn of_answer(name: &HeaderName) -> (&'static str, Value) {
+pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
     let (written, schema, about) = match name {
         name if *name == X_REQUEST_ID => ("X-Request-Id", json!({"type": "string"}), "The id of the request."),
-        name if *name == X_NODE => ("X-Quorate-Node", json!({"type": "integer"}), "The responding node's id."),
+        name if *name == X_NODE => (
+            "X-Quorate-Node",
+            json!({"type": "integer"}),
+            "The responding node's id.",
+        ),
         name if *name == X_LEADER => (
             "X-Quorate-Leader",
             json!({"type": "string", "pattern": "^[0-9]*$"}),

@@ -33,15 +33,15 @@ impl Schemas {
         }
     }
 
-    pub(super) fn of_request(&mut self, schema: SchemaOf) -> Value {
+    pub(super) fn for_request(&mut self, schema: SchemaOf) -> Value {
         schema(&mut self.requests).into()
     }
 
-    pub(super) fn of_answer(&mut self, schema: SchemaOf) -> Value {
+    pub(super) fn for_response(&mut self, schema: SchemaOf) -> Value {
         schema(&mut self.answers).into()
     }
 
-    pub(super) fn one<T: JsonSchema>(&mut self) -> Value {
+    pub(super) fn for_type<T: JsonSchema>(&mut self) -> Value {
         self.requests.subschema_for::<T>().into()
     }
 

@@ -35,7 +35,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// races with the server's close has an unknown outcome.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a notification waits while all connections are in use. Then it fails as not sent.
-const PLACE_TIMEOUT: Duration = Duration::from_secs(15);
+const PERMIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// The maximum number of concurrent DNS lookups. Further ones wait. Each holds a socket and a thread of the blocking
 /// pool, which disk IO also needs.
 const LOOKUPS_MAX: usize = 128;
@@ -50,17 +50,17 @@ pub(crate) struct Outgoing {
 /// A validated URL and a permit for one connection to it.
 pub(crate) struct Reserved<'a> {
     url: Url,
-    place: pool::Place<'a>,
+    permit: pool::ConnectionPermit<'a>,
 }
 
-pub(crate) struct Answer {
+pub(crate) struct ResponseHead {
     pub(crate) status: StatusCode,
     pub(crate) retry_after: Option<Duration>,
 }
 
 /// Why a request got no response. The messages never include the URL's path or query, which may be secret.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum NoAnswer {
+pub(crate) enum SendError {
     #[error("the address is not public, and not in the node's --outgoing-allow")]
     Forbidden,
     /// The request was certainly not sent.
@@ -96,44 +96,45 @@ impl Outgoing {
         // A literal IP address bypasses the resolver, so check it here. The parser has normalized forms such as 0x7f.1.
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         match host.parse::<IpAddr>() {
-            Ok(address) if !is_allowed(address, &self.resolver.allowed) => Err(NoAnswer::Forbidden.to_string()),
+            Ok(address) if !is_allowed(address, &self.resolver.allowed) => Err(SendError::Forbidden.to_string()),
             _ => Ok(url),
         }
     }
 
     /// Sends a `POST` request once, without retries.
-    pub(crate) async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<Answer, NoAnswer> {
-        let reserved = tokio::time::timeout(PLACE_TIMEOUT, self.reserve(url)).await;
-        let reserved = reserved.map_err(|_| NoAnswer::NotSent("the node has too many outgoing requests".to_owned()))?;
+    pub(crate) async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<ResponseHead, SendError> {
+        let reserved = tokio::time::timeout(PERMIT_TIMEOUT, self.reserve(url)).await;
+        let reserved =
+            reserved.map_err(|_| SendError::NotSent("the node has too many outgoing requests".to_owned()))?;
         self.post_to(reserved?, headers, body).await
     }
 
     /// Waits for a connection permit, without a time limit.
-    pub(crate) async fn reserve(&self, url: &str) -> Result<Reserved<'_>, NoAnswer> {
-        let url = self.check(url).map_err(|_| NoAnswer::Forbidden)?;
-        let place = self.pool.place(url.origin().ascii_serialization()).await;
-        Ok(Reserved { url, place })
+    pub(crate) async fn reserve(&self, url: &str) -> Result<Reserved<'_>, SendError> {
+        let url = self.check(url).map_err(|_| SendError::Forbidden)?;
+        let place = self.pool.acquire(url.origin().ascii_serialization()).await;
+        Ok(Reserved { url, permit: place })
     }
 
     /// Sends a `POST` request once with a reserved permit, without retries.
     pub(crate) async fn post_to(
         &self,
-        Reserved { url, place }: Reserved<'_>,
+        Reserved { url, permit: place }: Reserved<'_>,
         headers: HeaderMap,
         body: Vec<u8>,
-    ) -> Result<Answer, NoAnswer> {
+    ) -> Result<ResponseHead, SendError> {
         let trust = self.trust().await;
         let client = place
             .idle_client()
             .map_or_else(|| new_client(&self.resolver, trust), Ok);
-        let client = client.map_err(|error| NoAnswer::NotSent(error.to_string()))?;
+        let client = client.map_err(|error| SendError::NotSent(error.to_string()))?;
         let request = client.post(url).headers(headers).body(body);
-        let answer = request.send().await.map_err(no_answer)?;
-        place.keep(client);
+        let answer = request.send().await.map_err(send_error)?;
+        place.release_with(client);
         let retry_after = answer.headers().get(header::RETRY_AFTER);
-        Ok(Answer {
+        Ok(ResponseHead {
             status: answer.status(),
-            retry_after: retry_after.and_then(|value| pause_of(value.to_str().ok()?, Timestamp::now())),
+            retry_after: retry_after.and_then(|value| parse_retry_after(value.to_str().ok()?, Timestamp::now())),
         })
     }
 
@@ -158,7 +159,7 @@ impl Outgoing {
 }
 
 /// Parses `Retry-After`, which holds seconds or a date. Returns `None` if it is invalid or the date has passed.
-fn pause_of(retry_after: &str, now: Timestamp) -> Option<Duration> {
+fn parse_retry_after(retry_after: &str, now: Timestamp) -> Option<Duration> {
     if let Ok(seconds) = retry_after.parse() {
         return Some(Duration::from_secs(seconds));
     }
@@ -191,16 +192,16 @@ fn new_client(resolver: &Resolver, trust: Option<&Trust>) -> reqwest::Result<Cli
         .build()
 }
 
-fn no_answer(error: reqwest::Error) -> NoAnswer {
+fn send_error(error: reqwest::Error) -> SendError {
     let error = error.without_url();
     let mut cause: &(dyn Error + 'static) = &error;
     while let Some(source) = cause.source() {
         cause = source;
     }
     match cause.downcast_ref() {
-        Some(NoAnswer::Forbidden) => NoAnswer::Forbidden,
-        _ if error.is_connect() => NoAnswer::NotSent(cause.to_string()),
-        _ => NoAnswer::Unknown(cause.to_string()),
+        Some(SendError::Forbidden) => SendError::Forbidden,
+        _ if error.is_connect() => SendError::NotSent(cause.to_string()),
+        _ => SendError::Unknown(cause.to_string()),
     }
 }
 
@@ -223,7 +224,7 @@ impl Resolve for Resolver {
             });
             let found: Vec<SocketAddr> = found.await??.filter(|to| is_allowed(to.ip(), &allowed)).collect();
             if found.is_empty() {
-                return Err(NoAnswer::Forbidden.into());
+                return Err(SendError::Forbidden.into());
             }
             Ok(Box::new(found.into_iter()) as Addrs)
         })
@@ -290,9 +291,9 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_is_asked_for_in_seconds_or_until_a_date() {
+    fn retry_after_is_seconds_or_a_date() {
         let now = "2026-01-01T00:00:00Z".parse().unwrap();
-        let seconds = |text| pause_of(text, now).map(|pause| pause.as_secs());
+        let seconds = |text| parse_retry_after(text, now).map(|pause| pause.as_secs());
         assert_eq!(seconds("7"), Some(7));
         assert_eq!(seconds("Thu, 01 Jan 2026 00:01:30 GMT"), Some(90));
         assert_eq!(["Wed, 31 Dec 2025 23:00:00 GMT", "-1", "soon"].map(seconds), [None; 3]);

@@ -14,14 +14,14 @@ const ORIGIN_SHARES: usize = 4;
 
 pub(super) struct Pool {
     /// One permit for each request in progress. Idle clients are kept only while there are free permits to cover them.
-    places: Semaphore,
-    origin_places_max: usize,
+    permits: Semaphore,
+    origin_permits_max: usize,
     /// The lock is held only for lookups, never across an await.
-    kept: Mutex<Kept>,
+    state: Mutex<PoolState>,
 }
 
 #[derive(Default)]
-struct Kept {
+struct PoolState {
     /// The permits of each origin that has a request in progress or waiting.
     origins: HashMap<String, Weak<Semaphore>>,
     /// The idle clients with their origins, least recently used first.
@@ -29,7 +29,7 @@ struct Kept {
 }
 
 /// A permit for one connection.
-pub(super) struct Place<'a> {
+pub(super) struct ConnectionPermit<'a> {
     pool: &'a Pool,
     origin: String,
     _permits: (OwnedSemaphorePermit, SemaphorePermit<'a>),
@@ -38,17 +38,17 @@ pub(super) struct Place<'a> {
 impl Pool {
     pub(super) fn new(connections_max: usize) -> Self {
         Self {
-            places: Semaphore::new(connections_max),
-            origin_places_max: connections_max.div_ceil(ORIGIN_SHARES),
-            kept: Mutex::default(),
+            permits: Semaphore::new(connections_max),
+            origin_permits_max: connections_max.div_ceil(ORIGIN_SHARES),
+            state: Mutex::default(),
         }
     }
 
     /// Waits for a permit, first come first served. The caller must apply a time-out.
-    pub(super) async fn place(&self, origin: String) -> Place<'_> {
-        let of_origin = self.places_of(&origin).acquire_owned().await;
-        let of_all = self.places.acquire().await;
-        Place {
+    pub(super) async fn acquire(&self, origin: String) -> ConnectionPermit<'_> {
+        let of_origin = self.origin_permits(&origin).acquire_owned().await;
+        let of_all = self.permits.acquire().await;
+        ConnectionPermit {
             pool: self,
             origin,
             _permits: (
@@ -58,36 +58,36 @@ impl Pool {
         }
     }
 
-    fn places_of(&self, origin: &str) -> Arc<Semaphore> {
+    fn origin_permits(&self, origin: &str) -> Arc<Semaphore> {
         let origins = &mut self.lock().origins;
         origins.get(origin).and_then(Weak::upgrade).unwrap_or_else(|| {
             origins.retain(|_, places| places.strong_count() > 0);
-            let places = Arc::new(Semaphore::new(self.origin_places_max));
+            let places = Arc::new(Semaphore::new(self.origin_permits_max));
             origins.insert(origin.to_owned(), Arc::downgrade(&places));
             places
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Kept> {
-        self.kept.lock().expect("nothing panics while it holds the lock")
+    fn lock(&self) -> MutexGuard<'_, PoolState> {
+        self.state.lock().expect("nothing panics while it holds the lock")
     }
 }
 
-impl Place<'_> {
+impl ConnectionPermit<'_> {
     /// Takes an idle client for this origin. If there is none, frees capacity for a new client and returns `None`.
     pub(super) fn idle_client(&self) -> Option<Client> {
         let idle = &mut self.pool.lock().idle;
         if let Some(index) = idle.iter().rposition(|(origin, _)| *origin == self.origin) {
             return idle.remove(index).map(|(_, client)| client);
         }
-        if idle.len() > self.pool.places.available_permits() {
+        if idle.len() > self.pool.permits.available_permits() {
             idle.pop_front();
         }
         None
     }
 
     /// Releases the permit and keeps the client for the origin's next request.
-    pub(super) fn keep(self, client: Client) {
+    pub(super) fn release_with(self, client: Client) {
         self.pool.lock().idle.push_back((self.origin, client));
     }
 }
@@ -99,16 +99,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_origin_takes_a_quarter_of_the_places_and_gets_its_own_idle_client() {
+    fn an_origin_takes_a_quarter_of_the_permits_and_gets_its_own_idle_client() {
         let pool = Pool::new(8);
-        let take = |origin: &str| pool.place(origin.to_owned()).now_or_never();
-        let mut taken: Vec<Place<'_>> = ["a"; 8].into_iter().filter_map(take).collect();
+        let take = |origin: &str| pool.acquire(origin.to_owned()).now_or_never();
+        let mut taken: Vec<ConnectionPermit<'_>> = ["a"; 8].into_iter().filter_map(take).collect();
         assert_eq!(taken.len(), 2);
         taken.extend(["b", "c", "d", "e", "f", "g", "h"].into_iter().filter_map(take));
         assert_eq!(taken.len(), 8);
 
         let client = Client::builder().tls_certs_only([]).build().unwrap();
-        taken.remove(0).keep(client);
+        taken.remove(0).release_with(client);
         drop(taken);
         assert!(take("z").unwrap().idle_client().is_none());
         assert_eq!(pool.lock().origins.len(), 1);

@@ -6,22 +6,22 @@ use std::time::Duration;
 use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
 use quorate_client::wire;
-use quorate_state_machine::push::{ForgetDevice, GetNotices, Notice, Reason, Target};
+use quorate_state_machine::push::{ForgetDevice, GetNotices, Notification, Reason, Target};
 use reqwest::Url;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::lanes::Ticket;
-use super::{Trouble, ask, feeds, propose, quiet, web_push};
+use super::{PushError, feeds, propose, query, quiet, web_push};
 use crate::app::App;
-use crate::metrics::Gauged;
-use crate::outgoing::NoAnswer;
+use crate::metrics::GaugeGuard;
+use crate::outgoing::SendError;
 use crate::replica::Level;
 
 /// The time after the claim beyond which no attempt is started.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
 /// The delay before the second attempt. It doubles with each further attempt.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 /// The age after which a notice is read again. The message may have been read or redacted, or the device signed out.
 const FRESH_FOR: Duration = Duration::from_millis(500);
 /// The queueing time after which a delivery asks the nodes again whether a feed has delivered the message. It also asks
@@ -29,11 +29,11 @@ const FRESH_FOR: Duration = Duration::from_millis(500);
 const LATE_AFTER: Duration = Duration::from_secs(10);
 
 /// Starts a delivery to each device. The notice must have been claimed.
-pub(super) fn begin(app: &Arc<App>, mut notice: Notice, read_at: Instant) -> Vec<JoinHandle<()>> {
+pub(super) fn begin(app: &Arc<App>, mut notice: Notification, read_at: Instant) -> Vec<JoinHandle<()>> {
     let mut begun = Vec::new();
     for target in std::mem::take(&mut notice.targets) {
         let origin = origin_of(&target);
-        let Some(ticket) = app.push.lanes.enter(notice.due.mark.user, &origin, &target.url) else {
+        let Some(ticket) = app.push.lanes.enqueue(notice.due.mark.user, &origin, &target.url) else {
             app.push.count("dropped");
             continue;
         };
@@ -55,7 +55,7 @@ pub(super) fn origin_of(target: &Target) -> String {
 
 struct Delivery {
     app: Arc<App>,
-    notice: Notice,
+    notice: Notification,
     target: Target,
     origin: String,
     read_at: Instant,
@@ -63,22 +63,22 @@ struct Delivery {
 
 enum Attempt {
     /// The delivery is finished, with this outcome label for the metric.
-    Over(&'static str),
+    Finished(&'static str),
     /// The notification was not accepted. The server may have requested a delay before the retry.
-    Again(Option<Duration>),
+    Retry(Option<Duration>),
 }
 
 impl Delivery {
     async fn run(mut self, mut ticket: Ticket) {
-        let _pending = Gauged::new(&self.app.push.pending);
-        let (end, mut pause) = (self.read_at + GIVE_UP_AFTER, FIRST_PAUSE);
+        let _pending = GaugeGuard::new(&self.app.push.pending);
+        let (end, mut pause) = (self.read_at + GIVE_UP_AFTER, INITIAL_BACKOFF);
         let outcome = loop {
             let turn = async {
-                ticket.turn().await;
-                let is_late = pause > FIRST_PAUSE || self.read_at.elapsed() >= LATE_AFTER;
-                match is_late && self.is_told().await {
+                ticket.wait_for_previous().await;
+                let is_late = pause > INITIAL_BACKOFF || self.read_at.elapsed() >= LATE_AFTER;
+                match is_late && self.is_delivered_by_feed().await {
                     true => None,
-                    false => Some(ticket.places().await),
+                    false => Some(ticket.acquire_permits().await),
                 }
             };
             let turn = timeout_at(end, turn).await;
@@ -89,8 +89,8 @@ impl Delivery {
                 _ => break "expired",
             };
             match attempt {
-                Ok(Attempt::Over(outcome)) => break outcome,
-                Ok(Attempt::Again(asked)) => pause = pause.max(asked.unwrap_or_default()),
+                Ok(Attempt::Finished(outcome)) => break outcome,
+                Ok(Attempt::Retry(asked)) => pause = pause.max(asked.unwrap_or_default()),
                 Err(error) => tracing::debug!(%error, "a notification is delayed by an error"),
             }
             if pause >= end.saturating_duration_since(Instant::now()) {
@@ -102,9 +102,9 @@ impl Delivery {
         self.app.push.count(outcome);
     }
 
-    async fn attempt(&mut self) -> Result<Attempt, Trouble> {
+    async fn attempt(&mut self) -> Result<Attempt, PushError> {
         if !self.is_still_due().await? {
-            return Ok(Attempt::Over("silent"));
+            return Ok(Attempt::Finished("silent"));
         }
         let (app, origin, user) = (&self.app, &self.origin, self.notice.due.mark.user);
         let json = payload(&self.notice);
@@ -120,9 +120,9 @@ impl Delivery {
             Err(error) => {
                 tracing::debug!(%user, origin, %error, "failed to send a notification");
                 return Ok(match error {
-                    NoAnswer::Forbidden => Attempt::Over("forbidden"),
-                    NoAnswer::NotSent(_) => Attempt::Again(None),
-                    NoAnswer::Unknown(_) => Attempt::Over("unknown"),
+                    SendError::Forbidden => Attempt::Finished("forbidden"),
+                    SendError::NotSent(_) => Attempt::Retry(None),
+                    SendError::Unknown(_) => Attempt::Finished("unknown"),
                 });
             }
         };
@@ -130,45 +130,45 @@ impl Delivery {
         tracing::debug!(%user, origin, status, "the push endpoint responded");
         Ok(match status {
             200..=299 => {
-                app.push.lanes.note_accepted(origin, Instant::now().into_std());
-                Attempt::Over("sent")
+                app.push.lanes.record_accepted(origin, Instant::now().into_std());
+                Attempt::Finished("sent")
             }
             404 | 410 => {
                 let target = self.target.clone();
                 if let Err(error) = propose(app, ForgetDevice { user, target }.into()).await {
                     tracing::debug!(%error, "failed to remove an expired device; its next notification retries");
                 }
-                Attempt::Over("gone")
+                Attempt::Finished("gone")
             }
-            408 | 429 | 503 => Attempt::Again(answer.retry_after),
+            408 | 429 | 503 => Attempt::Retry(answer.retry_after),
             // The server, or one behind it, may have failed after forwarding the notification.
-            500.. => Attempt::Over("unknown"),
-            _ => Attempt::Over("refused"),
+            500.. => Attempt::Finished("unknown"),
+            _ => Attempt::Finished("refused"),
         })
     }
 
-    async fn is_told(&self) -> bool {
-        let _place = self.app.push.lanes.second_looks.acquire().await;
-        feeds::untold(&self.app, &[self.notice.due]).await.is_empty()
+    async fn is_delivered_by_feed(&self) -> bool {
+        let _place = self.app.push.lanes.feed_rechecks.acquire().await;
+        feeds::undelivered(&self.app, &[self.notice.due]).await.is_empty()
     }
 
-    async fn is_still_due(&mut self) -> Result<bool, Trouble> {
+    async fn is_still_due(&mut self) -> Result<bool, PushError> {
         let due = &[self.notice.due];
         if self.read_at.elapsed() >= FRESH_FOR {
             // Use a linearizable read, because this node may have been partitioned since its claim.
-            let now = ask(&self.app, GetNotices { due }, Level::Linearizable).await?.pop();
+            let now = query(&self.app, GetNotices { due }, Level::Linearizable).await?.pop();
             let Some(notice) = now.filter(|notice| notice.targets.contains(&self.target)) else {
                 return Ok(false);
             };
             let targets = Vec::new();
-            self.notice = Notice { targets, ..notice };
+            self.notice = Notification { targets, ..notice };
         }
         let hours = self.notice.quiet_hours.as_ref();
         Ok(!hours.is_some_and(|hours| quiet::is_quiet(hours, Timestamp::now())))
     }
 }
 
-fn payload(notice: &Notice) -> Vec<u8> {
+fn payload(notice: &Notification) -> Vec<u8> {
     let (mark, notice) = (notice.due.mark, notice.clone());
     let notification = wire::Notification {
         id: format!("{}-{}-{}", mark.rev, mark.seq, mark.user),

@@ -19,12 +19,12 @@ const USER_PENDING_MAX: usize = 1024;
 const DEVICE_PENDING_MAX: usize = 256;
 /// Only users with fewer than this many pending notifications may use the second half of the total and per-origin
 /// capacity.
-const MODEST: usize = 20;
+const LIGHT_USER_PENDING: usize = 20;
 /// An origin that has accepted a notification within this time is making progress and is not considered stuck.
-const AT_WORK_FOR: Duration = Duration::from_secs(1);
+const PROGRESS_WINDOW: Duration = Duration::from_secs(1);
 /// The maximum number of delayed notifications that recheck the feeds at once. Further ones wait, so that they do not
 /// crowd out other gossip.
-const SECOND_LOOKS_MAX: usize = 32;
+const FEED_RECHECKS_MAX: usize = 32;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Key {
@@ -49,7 +49,7 @@ impl Key {
 
 /// The state of one key. It exists only while the key has pending notifications.
 #[derive(Default)]
-struct Lane {
+struct QueueState {
     pending: usize,
     /// For an origin, the last time that it accepted a notification.
     accepted_at: Option<Instant>,
@@ -60,28 +60,30 @@ struct Lane {
 }
 
 #[derive(Clone)]
-pub(super) struct Lanes {
+pub(super) struct DeliveryQueues {
     /// The lock is held only for lookups, never across an await.
-    lanes: Arc<Mutex<HashMap<Key, Lane>>>,
-    pub(super) second_looks: Arc<Semaphore>,
+    lanes: Arc<Mutex<HashMap<Key, QueueState>>>,
+    pub(super) feed_rechecks: Arc<Semaphore>,
 }
 
-impl Default for Lanes {
+impl Default for DeliveryQueues {
     fn default() -> Self {
         Self {
             lanes: Arc::default(),
-            second_looks: Arc::new(Semaphore::new(SECOND_LOOKS_MAX)),
+            feed_rechecks: Arc::new(Semaphore::new(FEED_RECHECKS_MAX)),
         }
     }
 }
 
-impl Lanes {
+impl DeliveryQueues {
     /// Queues a notification and returns its ticket, or `None` if a limit is reached.
-    pub(super) fn enter(&self, user: UserId, origin: &str, url: &str) -> Option<Ticket> {
+    pub(super) fn enqueue(&self, user: UserId, origin: &str, url: &str) -> Option<Ticket> {
         let (origin, device) = (Key::Origin(origin.to_owned()), Key::Device(user, url.to_owned()));
         let keys = [Key::All, origin.clone(), Key::User(user), device.clone()];
         let mut lanes = self.lock();
-        let is_modest = lanes.get(&Key::User(user)).is_none_or(|lane| lane.pending < MODEST);
+        let is_modest = lanes
+            .get(&Key::User(user))
+            .is_none_or(|lane| lane.pending < LIGHT_USER_PENDING);
         let is_full = |key: &Key| {
             lanes
                 .get(key)
@@ -112,7 +114,7 @@ impl Lanes {
         })
     }
 
-    pub(super) fn note_accepted(&self, origin: &str, now: Instant) {
+    pub(super) fn record_accepted(&self, origin: &str, now: Instant) {
         if let Some(lane) = self.lock().get_mut(&Key::Origin(origin.to_owned())) {
             lane.accepted_at = Some(now);
         }
@@ -122,18 +124,18 @@ impl Lanes {
     /// for it should then stay in the journal, where a crash cannot lose them.
     pub(super) fn is_busy(&self, origin: &str, now: Instant) -> bool {
         self.lock().get(&Key::Origin(origin.to_owned())).is_some_and(|lane| {
-            lane.pending > USER_PENDING_MAX && lane.accepted_at.is_some_and(|at| at + AT_WORK_FOR > now)
+            lane.pending > USER_PENDING_MAX && lane.accepted_at.is_some_and(|at| at + PROGRESS_WINDOW > now)
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<Key, Lane>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<Key, QueueState>> {
         self.lanes.lock().expect("nothing panics while it holds the lock")
     }
 }
 
 /// The queue slot of one notification for one device, released when it is dropped.
 pub(super) struct Ticket {
-    lanes: Lanes,
+    lanes: DeliveryQueues,
     keys: [Key; 4],
     requests: [Arc<Semaphore>; 3],
     before: Option<oneshot::Receiver<()>>,
@@ -142,7 +144,7 @@ pub(super) struct Ticket {
 
 impl Ticket {
     /// Waits for the device's earlier notifications.
-    pub(super) async fn turn(&mut self) {
+    pub(super) async fn wait_for_previous(&mut self) {
         if let Some(before) = &mut self.before {
             // No value is ever sent. The channel closes when the earlier ticket is dropped.
             let _ = before.await;
@@ -151,7 +153,7 @@ impl Ticket {
     }
 
     /// Waits for the user, origin and global permits that a request needs.
-    pub(super) async fn places(&self) -> [SemaphorePermit<'_>; 3] {
+    pub(super) async fn acquire_permits(&self) -> [SemaphorePermit<'_>; 3] {
         let [user, origin, all] = &self.requests;
         [user.acquire().await, origin.acquire().await, all.acquire().await]
             .map(|place| place.expect("the semaphore is never closed"))
@@ -178,10 +180,10 @@ mod tests {
 
     #[test]
     fn each_bound_holds_and_nothing_stays_behind() {
-        let lanes = Lanes::default();
+        let lanes = DeliveryQueues::default();
         let fill = |of: fn(u64) -> [u64; 3]| {
             let enter =
-                |[user, origin, url]: [u64; 3]| lanes.enter(UserId(user), &origin.to_string(), &url.to_string());
+                |[user, origin, url]: [u64; 3]| lanes.enqueue(UserId(user), &origin.to_string(), &url.to_string());
             let tickets: Vec<Ticket> = (0..20_000).map(of).map_while(enter).collect();
             (tickets.len(), enter([u64::MAX; 3]).is_some())
         };
@@ -195,12 +197,12 @@ mod tests {
 
     #[test]
     fn a_slow_server_takes_only_its_share() {
-        let lanes = Lanes::default();
-        let enter = |user| lanes.enter(UserId(user), "slow", "url").unwrap();
+        let lanes = DeliveryQueues::default();
+        let enter = |user| lanes.enqueue(UserId(user), "slow", "url").unwrap();
         let slow: Vec<Ticket> = (0..2000).map(enter).collect();
         let at_work: Vec<_> = slow
             .iter()
-            .filter_map(|ticket| ticket.places().now_or_never())
+            .filter_map(|ticket| ticket.acquire_permits().now_or_never())
             .collect();
         assert_eq!(at_work.len(), ORIGIN_REQUESTS_MAX);
         let now = Instant::now();
@@ -208,12 +210,12 @@ mod tests {
             !lanes.is_busy("slow", now),
             "a server that accepts nothing is stuck, not busy"
         );
-        lanes.note_accepted("slow", now);
-        assert!(lanes.is_busy("slow", now) && !lanes.is_busy("slow", now + AT_WORK_FOR));
-        let [mut first, mut second] = [(); 2].map(|()| lanes.enter(UserId(1), "fast", "other").unwrap());
-        assert!(second.turn().now_or_never().is_none());
-        assert!(first.turn().now_or_never().is_some() && first.places().now_or_never().is_some());
+        lanes.record_accepted("slow", now);
+        assert!(lanes.is_busy("slow", now) && !lanes.is_busy("slow", now + PROGRESS_WINDOW));
+        let [mut first, mut second] = [(); 2].map(|()| lanes.enqueue(UserId(1), "fast", "other").unwrap());
+        assert!(second.wait_for_previous().now_or_never().is_none());
+        assert!(first.wait_for_previous().now_or_never().is_some() && first.acquire_permits().now_or_never().is_some());
         drop(first);
-        assert!(second.turn().now_or_never().is_some());
+        assert!(second.wait_for_previous().now_or_never().is_some());
     }
 }

@@ -14,13 +14,13 @@ use std::time::{Duration, Instant};
 
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
 use quorate_state_machine::apply::Response;
-use quorate_state_machine::audit::OF_THE_NODE;
-use quorate_state_machine::{Ask, Caller, Command, Conditions, Envelope, Position, Rejection, SpaceId};
+use quorate_state_machine::audit::INTERNAL_REQUEST_ID;
+use quorate_state_machine::{Caller, Command, Conditions, Envelope, Position, Rejection, SpaceId, TypedQuery};
 use tokio::sync::OnceCell;
 use tokio_util::task::TaskTracker;
 
 use self::feeds::Feeds;
-use self::lanes::Lanes;
+use self::lanes::DeliveryQueues;
 use self::web_push::Vapid;
 use crate::app::App;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
@@ -32,7 +32,7 @@ const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Push {
     pub(crate) feeds: Feeds,
-    lanes: Lanes,
+    lanes: DeliveryQueues,
     vapid: OnceCell<Vapid>,
     /// Claims and deliveries under way.
     tasks: TaskTracker,
@@ -55,7 +55,7 @@ impl Push {
             .expect("each router has its own registry");
         Self {
             feeds: Feeds::default(),
-            lanes: Lanes::default(),
+            lanes: DeliveryQueues::default(),
             vapid: OnceCell::new(),
             tasks: TaskTracker::new(),
             outcomes,
@@ -78,7 +78,7 @@ impl Push {
 
 /// An error of an operation that the node performs on its own behalf.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Trouble {
+pub(crate) enum PushError {
     #[error("{}", .0.detail)]
     Refused(Rejection),
     #[error(transparent)]
@@ -87,27 +87,27 @@ pub(crate) enum Trouble {
     Key,
 }
 
-async fn ask<Q: Ask>(app: &App, question: Q, level: Level) -> Result<Q::Answer, Trouble> {
-    ask_from(app, question, level, None).await
+async fn query<Q: TypedQuery>(app: &App, question: Q, level: Level) -> Result<Q::Answer, PushError> {
+    query_at_least(app, question, level, None).await
 }
 
 /// Runs a query as root, on the node's own behalf.
-pub(crate) async fn ask_from<Q: Ask>(
+pub(crate) async fn query_at_least<Q: TypedQuery>(
     app: &App,
     question: Q,
     level: Level,
     min_position: Option<Position>,
-) -> Result<Q::Answer, Trouble> {
+) -> Result<Q::Answer, PushError> {
     let options = ReadOptions {
         deadline: Instant::now() + STORE_TIMEOUT,
         level,
         min_position,
     };
     let answered = app.replica.ask(Caller::Root, question, options).await?;
-    answered.answer.map_err(Trouble::Refused)
+    answered.answer.map_err(PushError::Refused)
 }
 
-pub(crate) async fn propose(app: &App, command: Command) -> Result<(), Trouble> {
+pub(crate) async fn propose(app: &App, command: Command) -> Result<(), PushError> {
     propose_if(app, command, Conditions::default()).await.map(drop)
 }
 
@@ -116,11 +116,11 @@ pub(crate) async fn propose_if(
     app: &App,
     command: Command,
     conditions: Conditions,
-) -> Result<(Response, Position), Trouble> {
+) -> Result<(Response, Position), PushError> {
     let envelope = Envelope {
         space: SpaceId::MAIN,
         caller: Caller::Root,
-        request_id: OF_THE_NODE.to_owned(),
+        request_id: INTERNAL_REQUEST_ID.to_owned(),
         idempotency: None,
         conditions,
         command,
@@ -130,5 +130,5 @@ pub(crate) async fn propose_if(
         redirect: false,
     };
     let written = app.replica.write(envelope, options).await?;
-    Ok((written.outcome.response.map_err(Trouble::Refused)?, written.position))
+    Ok((written.outcome.response.map_err(PushError::Refused)?, written.position))
 }

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use quorate_client::wire;
 use quorate_state_machine::push::QuietHours;
 
-use crate::problem::{Problem, cut};
+use crate::problem::{Problem, truncate_detail};
 
 pub(super) fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
     // The zone can be unknown only during an upgrade, if a node with a newer zone database accepted it.
@@ -28,14 +28,14 @@ pub(crate) fn parse(hours: wire::QuietHours) -> Result<QuietHours, Problem> {
     hours.check().map_err(Problem::refused)?;
     match TimeZone::get(&hours.time_zone) {
         Ok(_) => Ok(hours),
-        Err(_) => Err(Problem::bad_request(cut(format_args!(
+        Err(_) => Err(Problem::bad_request(truncate_detail(format_args!(
             "quiet_hours: {:?} is not a time zone such as Europe/Berlin",
             hours.time_zone
         )))),
     }
 }
 
-pub(crate) fn shown(hours: QuietHours) -> wire::QuietHours {
+pub(crate) fn render(hours: QuietHours) -> wire::QuietHours {
     let time = |minute: u16| format!("{:02}:{:02}", minute / 60, minute % 60);
     wire::QuietHours {
         from: time(hours.from_minute),

@@ -8,28 +8,28 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use quorate_state_machine::Revision;
-use quorate_state_machine::push::{ClaimDue, Due, FindDue, GetNotices, Mark, Notice, Stretch};
+use quorate_state_machine::push::{ClaimDue, Due, DueRange, FindDue, GetNotices, Notification, PushCursor};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Trouble, ask, delivery, feeds, propose};
+use super::{PushError, delivery, feeds, propose, query};
 use crate::app::App;
 use crate::replica::{Level, RaftState, ReplicaError};
 
 /// The polling interval. The task polls so that writes do not have to wake it.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The delay before a message causes notifications. It leaves time for read receipts, which the leader batches for a
 /// second, and for feeds to reconnect after a failover.
 const GRACE: Duration = Duration::from_secs(2);
 /// The maximum number of notifications in one claim. They are lost if the node dies right after claiming them.
 const CLAIMED_MAX: usize = 64;
 /// The maximum time that a claim waits for the deliveries of the previous claim.
-const PACE: Duration = Duration::from_millis(100);
+const CLAIM_DELAY_MAX: Duration = Duration::from_millis(100);
 /// How long a claim waits for a push service that is working through a backlog, for example after a mention of a large
 /// room.
 const BUSY_WAIT: Duration = Duration::from_secs(1);
 /// How often the mark is advanced while the store changes but nothing is due. The next leader resumes from the mark.
-const KEEP_UP_EVERY: Duration = Duration::from_secs(10);
+const MARK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a claim is retried while it gets no response. If it was committed after all, its notifications are lost.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -37,11 +37,11 @@ const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) async fn run(app: Weak<App>) {
     let mut sender = None;
     loop {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
         let Some(app) = app.upgrade().filter(|app| !app.closing.is_cancelled()) else {
             return;
         };
-        if !leads(&app) || !app.replica.has_devices() {
+        if !is_leader(&app) || !app.replica.has_devices() {
             sender = None;
         } else if let Err(error) = sender.get_or_insert_with(Sender::new).catch_up(&app).await {
             tracing::debug!(%error, "notifications are delayed by an error");
@@ -49,11 +49,11 @@ pub(crate) async fn run(app: Weak<App>) {
     }
 }
 
-fn leads(app: &App) -> bool {
+fn is_leader(app: &App) -> bool {
     app.replica.status().state == RaftState::Leader && !app.closing.is_cancelled()
 }
 
-async fn room_for(app: &App, notices: &[Notice]) {
+async fn wait_for_capacity(app: &App, notices: &[Notification]) {
     let origins: BTreeSet<String> = notices
         .iter()
         .flat_map(|notice| &notice.targets)
@@ -61,7 +61,7 @@ async fn room_for(app: &App, notices: &[Notice]) {
         .collect();
     for origin in origins {
         while app.push.lanes.is_busy(&origin, Instant::now().into_std()) {
-            sleep(PACE).await;
+            sleep(CLAIM_DELAY_MAX).await;
         }
     }
 }
@@ -70,7 +70,7 @@ struct Sender {
     /// The store's revision at each poll within the grace period.
     seen: VecDeque<(Instant, Revision)>,
     /// The mark up to which all notifications have been handled.
-    done: Mark,
+    done: PushCursor,
     claimed_at: Instant,
     /// The deliveries of the last claim.
     deliveries: Vec<JoinHandle<()>>,
@@ -80,34 +80,34 @@ impl Sender {
     fn new() -> Self {
         Self {
             seen: VecDeque::new(),
-            done: Mark::after(Revision(0)),
+            done: PushCursor::after(Revision(0)),
             claimed_at: Instant::now(),
             deliveries: Vec::new(),
         }
     }
 
     /// Handles all messages whose grace period is over.
-    async fn catch_up(&mut self, app: &Arc<App>) -> Result<(), Trouble> {
+    async fn catch_up(&mut self, app: &Arc<App>) -> Result<(), PushError> {
         let now = Instant::now();
         self.seen.push_back((now, app.replica.status().position.revision));
         let ripe = self.seen.partition_point(|(at, _)| *at + GRACE <= now);
         let Some((_, through)) = self.seen.drain(..ripe).next_back() else {
             return Ok(());
         };
-        while self.done < Mark::after(through) && leads(app) {
+        while self.done < PushCursor::after(through) && is_leader(app) {
             let after = self.done;
-            let found = ask(app, FindDue { after, through }, Level::Local).await?;
-            let Some(Stretch { mut claimed, due, end }) = found.filter(|stretch| stretch.end > after) else {
+            let found = query(app, FindDue { after, through }, Level::Local).await?;
+            let Some(DueRange { mut claimed, due, end }) = found.filter(|stretch| stretch.end > after) else {
                 break;
             };
-            for asked in due.chunks(feeds::ASKED_MAX) {
-                for part in feeds::untold(app, asked).await.chunks(CLAIMED_MAX) {
+            for asked in due.chunks(feeds::USERS_PER_QUERY_MAX) {
+                for part in feeds::undelivered(app, asked).await.chunks(CLAIMED_MAX) {
                     claimed = self.send(app, claimed, part).await?;
                 }
             }
             // Also claim the skipped notifications, so that the next leader does not send what a feed has delivered.
             let passed_over = due.last().is_some_and(|last| last.mark > claimed);
-            if claimed < end && (passed_over || self.claimed_at.elapsed() >= KEEP_UP_EVERY) {
+            if claimed < end && (passed_over || self.claimed_at.elapsed() >= MARK_INTERVAL) {
                 self.claim(app, claimed, end).await?;
             }
             self.done = end;
@@ -116,14 +116,14 @@ impl Sender {
     }
 
     /// Claims the notifications and starts their deliveries. Returns the mark up to which it has claimed.
-    async fn send(&mut self, app: &Arc<App>, from: Mark, due: &[Due]) -> Result<Mark, Trouble> {
+    async fn send(&mut self, app: &Arc<App>, from: PushCursor, due: &[Due]) -> Result<PushCursor, PushError> {
         let to = due.last().expect("no chunk is empty").mark;
         // Do all slow work before the claim, while a crash of this node would lose nothing.
-        let _ = timeout(PACE, join_all(std::mem::take(&mut self.deliveries))).await;
+        let _ = timeout(CLAIM_DELAY_MAX, join_all(std::mem::take(&mut self.deliveries))).await;
         app.outgoing.prepare().await;
-        let notices = ask(app, GetNotices { due }, Level::Local).await?;
+        let notices = query(app, GetNotices { due }, Level::Local).await?;
         let read_at = Instant::now();
-        let _ = timeout(BUSY_WAIT, room_for(app, &notices)).await;
+        let _ = timeout(BUSY_WAIT, wait_for_capacity(app, &notices)).await;
         let _under_way = app.push.tasks.token();
         self.claim(app, from, to).await?;
         for notice in notices {
@@ -132,18 +132,18 @@ impl Sender {
         Ok(to)
     }
 
-    async fn claim(&mut self, app: &App, from: Mark, to: Mark) -> Result<(), Trouble> {
-        if !leads(app) {
+    async fn claim(&mut self, app: &App, from: PushCursor, to: PushCursor) -> Result<(), PushError> {
+        if !is_leader(app) {
             return Err(ReplicaError::NoLeader.into());
         }
         let nonce = rand::random();
         self.claimed_at = Instant::now();
         loop {
             match propose(app, ClaimDue { from, to, nonce }.into()).await {
-                Err(Trouble::Replica(_))
+                Err(PushError::Replica(_))
                     if self.claimed_at.elapsed() < CLAIM_TIMEOUT && !app.closing.is_cancelled() =>
                 {
-                    sleep(LOOK_EVERY).await;
+                    sleep(POLL_INTERVAL).await;
                 }
                 outcome => return outcome,
             }

@@ -15,7 +15,7 @@ use quorate_state_machine::push::{GetPushKey, KeepPushKey, PushKey, WebPushKeys}
 use serde_json::json;
 use web_push_native::p256::PublicKey;
 
-use super::{Trouble, ask, propose};
+use super::{PushError, propose, query};
 use crate::app::App;
 use crate::problem::Problem;
 use crate::replica::Level;
@@ -42,21 +42,21 @@ pub(crate) struct Vapid {
 }
 
 /// Returns the cluster's signing key, generating it on first use.
-pub(crate) async fn vapid(app: &App) -> Result<&Vapid, Trouble> {
+pub(crate) async fn vapid(app: &App) -> Result<&Vapid, PushError> {
     app.push.vapid.get_or_try_init(|| load(app)).await
 }
 
-async fn load(app: &App) -> Result<Vapid, Trouble> {
-    let mut kept = ask(app, GetPushKey, Level::Local).await?;
+async fn load(app: &App) -> Result<Vapid, PushError> {
+    let mut kept = query(app, GetPushKey, Level::Local).await?;
     if kept.is_none() {
         let made = EcdsaKeyPair::generate(&ES256).and_then(|pair| pair.to_pkcs8v1());
-        let key = PushKey(made.map_err(|_| Trouble::Key)?.as_ref().to_vec());
+        let key = PushKey(made.map_err(|_| PushError::Key)?.as_ref().to_vec());
         propose(app, KeepPushKey { key }.into()).await?;
         // Read the key back, because another node may have stored its own first.
-        kept = ask(app, GetPushKey, Level::Linearizable).await?;
+        kept = query(app, GetPushKey, Level::Linearizable).await?;
     }
-    let PushKey(key) = kept.ok_or(Trouble::Key)?;
-    let pair = EcdsaKeyPair::from_pkcs8(&ES256, &key).map_err(|_| Trouble::Key)?;
+    let PushKey(key) = kept.ok_or(PushError::Key)?;
+    let pair = EcdsaKeyPair::from_pkcs8(&ES256, &key).map_err(|_| PushError::Key)?;
     Ok(Vapid {
         public_key: URL_SAFE_NO_PAD.encode(pair.public_key()),
         key: EncodingKey::from_ec_der(&key),
@@ -72,9 +72,9 @@ impl Vapid {
         origin: &str,
         keys: &WebPushKeys,
         payload: Vec<u8>,
-    ) -> Result<(HeaderMap, Vec<u8>), Trouble> {
-        let browser = PublicKey::from_sec1_bytes(&keys.p256dh).map_err(|_| Trouble::Key)?;
-        let mut body = web_push_native::encrypt(payload, &browser, &keys.auth.into()).map_err(|_| Trouble::Key)?;
+    ) -> Result<(HeaderMap, Vec<u8>), PushError> {
+        let browser = PublicKey::from_sec1_bytes(&keys.p256dh).map_err(|_| PushError::Key)?;
+        let mut body = web_push_native::encrypt(payload, &browser, &keys.auth.into()).map_err(|_| PushError::Key)?;
         // The library writes the exact size of the single record, but RFC 8291, section 4, requires a larger value.
         body[RECORD_SIZE_AT].copy_from_slice(&RECORD_SIZE.to_be_bytes());
         let mut headers = HeaderMap::new();
@@ -88,12 +88,12 @@ impl Vapid {
         Ok((headers, body))
     }
 
-    fn authorization(&self, origin: &str) -> Result<HeaderValue, Trouble> {
+    fn authorization(&self, origin: &str) -> Result<HeaderValue, PushError> {
         let period = Timestamp::now().as_second() / TOKEN_PERIOD_S;
         self.tokens.get_or_insert_with(&(origin.to_owned(), period), || {
             let claims = json!({ "aud": origin, "exp": (period + 2) * TOKEN_PERIOD_S, "sub": self.contact });
             let token = jsonwebtoken::encode(&Header::new(Algorithm::ES256), &claims, &self.key);
-            let value = format!("vapid t={}, k={}", token.map_err(|_| Trouble::Key)?, self.public_key);
+            let value = format!("vapid t={}, k={}", token.map_err(|_| PushError::Key)?, self.public_key);
             let mut value = HeaderValue::try_from(value).expect("base64url fits a header");
             value.set_sensitive(true);
             Ok(value)

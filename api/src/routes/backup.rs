@@ -5,7 +5,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderValue};
 use quorate_client::wire;
-use quorate_state_machine::audit::Deed;
+use quorate_state_machine::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
 use super::Table;
@@ -13,7 +13,7 @@ use crate::header_names::{X_LEVEL, X_SHA256};
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::replica::{Backup, Level};
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::time::format_ms;
 
@@ -22,14 +22,14 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Cluster")
         .add(
             Operation::read("/v1/backup", "beginBackup", "Start a backup")
-                .about(
+                .description(
                     "The responding node holds a copy of its current state and serves it in pieces. It releases the \
                      copy after ten minutes without a request for a piece, after one day, when its disk fills up, or \
                      when it restarts. In that case, start again. A node holds at most two backups at a time.",
                 )
                 .without_min_position()
                 .admin()
-                .answers::<wire::Backup>(200),
+                .responds::<wire::Backup>(200),
             begin,
         )
         .add(
@@ -38,7 +38,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "getBackupPiece",
                 "Download a piece of a backup",
             )
-            .about("Ask the node that started the backup. Pieces can be requested repeatedly and in any order.")
+            .description("Ask the node that started the backup. Pieces can be requested repeatedly and in any order.")
             .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
             .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")
             .without_min_position()
@@ -55,19 +55,19 @@ async fn begin(call: Call) -> Result<Response, Problem> {
     let intent = call.admin_intent(&params)?;
     let caller = read.caller()?;
     if let Err(problem) = call.check_root(&intent).await {
-        call.note_refused(Some(caller), (Deed::TakeBackup, Vec::new()), &problem);
+        call.note_refused(Some(caller), (AuditAction::TakeBackup, Vec::new()), &problem);
         return Err(problem);
     }
     let deadline = intent.deadline;
     let backup = call
         .administer(deadline, call.app.replica.begin_backup(level, deadline))
         .await?;
-    call.note_done(caller, (Deed::TakeBackup, Vec::new()));
+    call.note_done(caller, (AuditAction::TakeBackup, Vec::new()));
     let level = match level {
         Level::Linearizable => "linearizable",
         Level::Local | Level::Present => "local",
     };
-    let response = reply::json(StatusCode::OK, &shown(backup))?;
+    let response = reply::json(StatusCode::OK, &render(backup))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static(level)))
 }
 
@@ -94,7 +94,7 @@ async fn piece(call: Call) -> Result<Response, Problem> {
     Ok(response)
 }
 
-fn shown(backup: Backup) -> wire::Backup {
+fn render(backup: Backup) -> wire::Backup {
     let file = |file: crate::replica::BackupFile| wire::BackupFile {
         name: file.name,
         bytes: file.bytes,

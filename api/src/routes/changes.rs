@@ -7,7 +7,7 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::Code;
-use quorate_state_machine::changes::{ChangeKind, ChangesPage, ListChanges, Start, Wanted};
+use quorate_state_machine::changes::{ChangeKind, ChangeSelector, ChangesPage, ListChanges, Start};
 use quorate_state_machine::consumers::DELIVERIES_MAX;
 use serde_json::json;
 
@@ -18,7 +18,7 @@ use crate::json::Object;
 use crate::operation::{Operation, Parameter, WAIT_MS};
 use crate::params::number;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 const COUNT_DEFAULT: u32 = 100;
@@ -47,9 +47,9 @@ const EVENTS: Parameter = Parameter::optional(
 pub(super) fn routes(table: Table) -> Table {
     table.section("Changes").add(
         Operation::read("/v1/changes", "listChanges", "Read every change of the store, in order")
-            .about("For admins and services. Repeat with the returned `position`, immediately if `more` is true.")
+            .description("For admins and services. Repeat with the returned `position`, immediately if `more` is true.")
             .query(&[POSITION, LIMIT, WAIT_MS, ROOM, EVENTS])
-            .answers::<wire::ChangePage>(200)
+            .responds::<wire::ChangePage>(200)
             .errors(&[Code::Forbidden, Code::NotFound, Code::Conflict]),
         list,
     )
@@ -61,9 +61,9 @@ async fn list(call: Call) -> Result<Response, Problem> {
         .get("events")
         .map(|list| list.split(',').map(str::to_owned).collect());
     let mut question = ListChanges {
-        from: params.get("position").map_or(Ok(Start::Now), start)?,
-        wanted: wanted(params.get("room").map(str::to_owned), events)?,
-        limit: count("limit", params.get("limit").map(|text| number(text).unwrap_or(0)))?,
+        from: params.get("position").map_or(Ok(Start::Now), parse_start)?,
+        wanted: parse_filter(params.get("room").map(str::to_owned), events)?,
+        limit: parse_count("limit", params.get("limit").map(|text| number(text).unwrap_or(0)))?,
     };
     let wait_ms = params.wait_ms()?;
     let mut intent = call.read_intent(&params)?;
@@ -74,28 +74,28 @@ async fn list(call: Call) -> Result<Response, Problem> {
             break read;
         }
         question.from = Start::After(read.answer.next);
-        if !poll.again(read.answer.more.then_some(Duration::ZERO)).await? {
+        if !poll.wait(read.answer.more.then_some(Duration::ZERO)).await? {
             break read;
         }
-        intent = poll::locally(&call)?;
+        intent = poll::local_read_intent(&call)?;
     };
     let ChangesPage { changes, next, more } = read.answer;
     let page = Object::default()
         .list("changes", changes.into_iter().map(|it| Object::default().change(it)))
         .field("position", &next.to_string())
         .field("more", &more);
-    Ok(reply::json_bytes(StatusCode::OK, page.end()).with_position(read.position))
+    Ok(reply::json_bytes(StatusCode::OK, page.finish()).with_position(read.position))
 }
 
 /// Validates the requested number of changes per response, and applies the default.
-pub(super) fn count(what: &str, asked: Option<u64>) -> Result<u32, Problem> {
+pub(super) fn parse_count(what: &str, asked: Option<u64>) -> Result<u32, Problem> {
     let count = asked.map_or(Some(COUNT_DEFAULT), |asked| asked.try_into().ok());
     count
         .filter(|count| (1..=DELIVERIES_MAX).contains(count))
         .ok_or_else(|| Problem::bad_request(format!("{what} must be a number from 1 to {DELIVERIES_MAX}")))
 }
 
-pub(super) fn start(text: &str) -> Result<Start, Problem> {
+pub(super) fn parse_start(text: &str) -> Result<Start, Problem> {
     let bad = |_| Problem::bad_request("position must be now, start or the position from an earlier response");
     match text {
         "now" => Ok(Start::Now),
@@ -104,10 +104,10 @@ pub(super) fn start(text: &str) -> Result<Start, Problem> {
     }
 }
 
-pub(super) fn wanted(room: Option<String>, events: Option<Vec<String>>) -> Result<Wanted, Problem> {
+pub(super) fn parse_filter(room: Option<String>, events: Option<Vec<String>>) -> Result<ChangeSelector, Problem> {
     room.as_ref().map_or(Ok(()), |room| checks::name("room", room))?;
     let events = events.as_deref().map(kinds).transpose()?;
-    Ok(Wanted { room, events })
+    Ok(ChangeSelector { room, events })
 }
 
 fn kinds(events: &[String]) -> Result<BTreeSet<ChangeKind>, Problem> {

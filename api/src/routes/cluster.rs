@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
 use quorate_state_machine::Code;
-use quorate_state_machine::audit::{About, Deed};
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -14,9 +14,9 @@ use crate::header_names::{X_FOR_NODE, X_LEVEL};
 use crate::operation::Operation;
 use crate::problem::{Kind, Problem};
 use crate::replica::{
-    Change, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, NodeHash, RaftState, Replica, Verification,
+    ChangeKind, ChangeStep, ClusterNode, ClusterStatus, MembershipChange, NodeHash, RaftState, Replica, Verification,
 };
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 pub(super) fn routes(table: Table) -> Table {
@@ -24,17 +24,19 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Cluster")
         .add(
             Operation::read("/v1/cluster", "getCluster", "Show the cluster as this node sees it")
-                .about("Works without a quorum.")
+                .description("Works without a quorum.")
                 .without_min_position()
-                .answers::<wire::Cluster>(200),
+                .responds::<wire::Cluster>(200),
             get,
         )
         .add(
             Operation::post("/v1/cluster/transfer", "transferLeadership", "Transfer leadership")
-                .about("Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.")
+                .description(
+                    "Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.",
+                )
                 .optional_json::<wire::Transfer>()
                 .admin()
-                .answers::<wire::NewLeader>(200),
+                .responds::<wire::NewLeader>(200),
             transfer,
         )
         .add(
@@ -47,15 +49,15 @@ pub(super) fn routes(table: Table) -> Table {
             .admin()
             .without_redirect()
             .errors(&[Kind::Refused(Code::NotFound)])
-            .answers::<Nothing>(202),
+            .responds::<Nothing>(202),
             snapshot,
         )
         .add(
             Operation::read("/v1/cluster/verify", "verifyCluster", "Compare the states of all nodes")
-                .about("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
+                .description("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
                 .without_min_position()
                 .admin()
-                .answers::<wire::Verification>(200),
+                .responds::<wire::Verification>(200),
             verify,
         )
 }
@@ -66,7 +68,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let intent = call.read_intent(&params)?.authenticated(&call).await?;
     let cluster = call.app.replica.cluster(intent.options.deadline).await;
-    let response = reply::json(StatusCode::OK, &shown_cluster(cluster, &*call.app.replica))?;
+    let response = reply::json(StatusCode::OK, &render_cluster(cluster, &*call.app.replica))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))
 }
 
@@ -75,7 +77,10 @@ pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
     let wire::Transfer { to } = call.json_or_default()?;
     to.map_or(Ok(()), |to| checks::node_id("to", to))?;
     let intent = call.admin_intent(&call.params()?)?;
-    let told = (Deed::TransferLeadership, to.map(About::Node).into_iter().collect());
+    let told = (
+        AuditAction::TransferLeadership,
+        to.map(AuditDetail::Node).into_iter().collect(),
+    );
     let asked = call.app.replica.transfer(to, intent.deadline);
     let leader = call.change_cluster(&intent, None, told, asked).await?;
     reply::json(StatusCode::OK, &wire::NewLeader { leader })
@@ -116,11 +121,11 @@ pub(super) async fn verify(call: Call) -> Result<Response, Problem> {
     call.check_admin(&intent, None).await?;
     let deadline = intent.deadline;
     let verification = call.administer(deadline, call.app.replica.verify(deadline)).await?;
-    let response = reply::json(StatusCode::OK, &shown_verification(verification))?;
+    let response = reply::json(StatusCode::OK, &render_verification(verification))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static("linearizable")))
 }
 
-fn shown_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluster {
+fn render_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluster {
     let node = |node: ClusterNode| cluster_node(replica.node_problem(node.id), node);
     wire::Cluster {
         cluster_id: cluster.cluster_id,
@@ -129,7 +134,7 @@ fn shown_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluster
         leader: cluster.leader,
         term: cluster.term,
         failures_tolerated: cluster.failures_tolerated,
-        changes: cluster.changes.into_iter().map(shown_change).collect(),
+        changes: cluster.changes.into_iter().map(render_change).collect(),
     }
 }
 
@@ -157,7 +162,7 @@ pub(crate) fn raft_state(state: RaftState) -> &'static str {
     }
 }
 
-pub(crate) fn shown_change(change: Change) -> wire::Change {
+pub(crate) fn render_change(change: MembershipChange) -> wire::Change {
     wire::Change {
         kind: match change.kind {
             ChangeKind::Add => wire::ChangeKind::Add,
@@ -179,7 +184,7 @@ pub(crate) fn shown_change(change: Change) -> wire::Change {
 
 /// Converts a verification to its wire form. `agree` is false if any node provided no hash, because that node was not
 /// compared.
-fn shown_verification(verification: Verification) -> wire::Verification {
+fn render_verification(verification: Verification) -> wire::Verification {
     let Verification { index, revision, nodes } = verification;
     let first = nodes.first().map(|node| &node.hash);
     let agree = first.is_some_and(Result::is_ok) && nodes.iter().all(|node| Some(&node.hash) == first);

@@ -9,7 +9,7 @@ use super::Table;
 use crate::openapi::DOCS_POLICY;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 pub(super) fn routes(table: Table) -> Table {

@@ -4,13 +4,13 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::codec::Since;
-use quorate_state_machine::{Code, EditMessage, ListRevisions, Listed, MessageRevision, RedactMessage, Revision};
+use quorate_state_machine::{Code, EditMessage, ListPage, ListRevisions, MessageRevision, RedactMessage, Revision};
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::time::format_ms;
 use crate::{checks, sending};
@@ -24,7 +24,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Messages")
         .add(
             Operation::patch(ONE, "editMessage", "Edit a message's text")
-                .about("Allowed for the sender, root and admins. The earlier text is kept as a revision.")
+                .description("Allowed for the sender, root and admins. The earlier text is kept as a revision.")
                 .merge_patch::<wire::Edit>()
                 .entity::<wire::Message>()
                 .errors(&[Code::Conflict, Code::Invalid])
@@ -33,7 +33,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::delete(ONE, "redactMessage", "Redact a message")
-                .about(
+                .description(
                     "Removes the message's content and earlier texts, but keeps its seq. Allowed for the sender, the \
                      room's owners and moderators, root and admins.",
                 )
@@ -69,7 +69,7 @@ pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
         mentions: Since(mentions),
     };
     let committed = call.write(intent, edit).await?;
-    let message = committed.done.borrowed();
+    let message = committed.result.borrowed();
     Ok(reply::message(&message)
         .with_etag(message.rev.0)
         .with_commit(&committed))
@@ -84,7 +84,7 @@ pub(super) async fn redact(call: Call) -> Result<Response, Problem> {
 
 pub(super) async fn revisions(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let after = after.map(|rev| cursor::number(&rev).map(Revision)).transpose()?;
     let intent = call.read_intent(&params)?;
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
@@ -95,16 +95,16 @@ pub(super) async fn revisions(call: Call) -> Result<Response, Problem> {
         limit,
     };
     let read = call.read(intent, revisions).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let list = wire::RevisionList {
-        revisions: items.into_iter().map(shown_revision).collect(),
+        revisions: items.into_iter().map(render_revision).collect(),
         next_cursor: next.map(|Revision(last)| cursor::encode(LIST, &last.to_string())),
     };
     let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
     Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
 }
 
-fn shown_revision(revision: MessageRevision) -> wire::MessageRevision {
+fn render_revision(revision: MessageRevision) -> wire::MessageRevision {
     wire::MessageRevision {
         rev: revision.rev.0,
         text: revision.text,

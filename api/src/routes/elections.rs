@@ -11,7 +11,7 @@ use crate::checks;
 use crate::json::{Object, bodies};
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::watching::{self, Subject};
 
@@ -30,12 +30,12 @@ pub(super) fn routes(table: Table) -> Table {
                 "putCandidate",
                 "Become a candidate, or renew a candidacy",
             ))
-            .about(
+            .description(
                 "The earliest candidate is the leader. Repeat the request every third of `ttl_ms`. A write with \
                      `If-Lock: ELECTION;token=N` is applied only while the leader has that token.",
             )
             .json::<wire::PutCandidate>()
-            .moving_entity::<wire::Election>()
+            .volatile_entity::<wire::Election>()
             .errors(&[Code::Forbidden, Code::Conflict])
             .also_in_transactions(),
             put,
@@ -53,7 +53,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "getElection",
                 "Show an election's leader and candidates",
             ))
-            .moving_entity::<wire::Election>(),
+            .volatile_entity::<wire::Election>(),
             get,
         )
         .add(
@@ -62,7 +62,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "streamElection",
                 "Follow an election",
             ))
-            .about(watching::ABOUT)
+            .description(watching::DESCRIPTION)
             .events::<wire::events::ElectionEvents>(),
             stream,
         )
@@ -79,7 +79,7 @@ async fn put(call: Call) -> Result<Response, Problem> {
         data,
     };
     let committed = call.write_checked(intent, command).await?;
-    Ok(answer(&call, committed.done.clone()).with_commit(&committed))
+    Ok(response(&call, committed.result.clone()).with_commit(&committed))
 }
 
 async fn delete(call: Call) -> Result<Response, Problem> {
@@ -94,7 +94,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let election = call.name("election")?;
     let read = call.read(intent, GetElection { election }).await?;
-    Ok(answer(&call, read.answer).with_position(read.position))
+    Ok(response(&call, read.answer).with_position(read.position))
 }
 
 async fn stream(call: Call) -> Result<Response, Problem> {
@@ -102,21 +102,21 @@ async fn stream(call: Call) -> Result<Response, Problem> {
     let election = call.name("election")?;
     let subject = Subject {
         topic: Topic::election(&election),
-        question: GetElection { election },
+        query: GetElection { election },
         event: "election",
-        shown: |election: Election, now_ms| (election.rev.0, shown(election, now_ms).end()),
+        render: |election: Election, now_ms| (election.rev.0, render(election, now_ms).finish()),
         absent: None,
     };
     watching::stream(&call, intent, subject).await
 }
 
-fn answer(call: &Call, election: Election) -> Response {
+fn response(call: &Call, election: Election) -> Response {
     let (rev, now_ms) = (election.rev.0, call.app.replica.status().elapsed_ms);
-    reply::object(StatusCode::OK, shown(election, now_ms)).with_etag(rev)
+    reply::object(StatusCode::OK, render(election, now_ms)).with_etag(rev)
 }
 
 /// Encodes an election in the form of [`wire::Election`].
-fn shown(election: Election, now_ms: u64) -> Object {
+fn render(election: Election, now_ms: u64) -> Object {
     let leader = |Leader { id, token, data }| {
         Object::default()
             .field("id", &id)

@@ -6,13 +6,13 @@ use bytes::Bytes;
 use futures::StreamExt;
 use http::{HeaderValue, Method, StatusCode, header};
 use quorate_client::wire;
-use quorate_state_machine::files::{File, LinkKey, Readable};
-use quorate_state_machine::{AddFile, Code, FileId, GetFile, MayUpload, UserId, fields};
+use quorate_state_machine::files::{File, LinkKey, ReadableFile};
+use quorate_state_machine::{AddFile, CheckUpload, Code, FileId, GetFile, UserId, fields};
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::Table;
-use crate::asking::{Read, latest};
+use crate::asking::{Read, deadline_with_slack};
 use crate::body::Streamed;
 use crate::file_store::SharedFileStore;
 use crate::files::incoming::{self, Incoming};
@@ -26,7 +26,7 @@ use crate::places::Class;
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 use crate::replica::Level;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, ReadIntent};
 use crate::time::format_ms;
 use crate::{checks, front, headers};
@@ -36,15 +36,23 @@ const NAME: Parameter = Parameter::optional(
     || json!({"type": "string", "minLength": 1, "maxLength": 255, "format": "quorate-file-name"}),
     "The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes.",
 );
-const WIDTH: Parameter = Parameter::optional("width", side, "Scale a picture down to at most this many pixels wide.");
-const HEIGHT: Parameter = Parameter::optional("height", side, "Scale a picture down to at most this many pixels high.");
+const WIDTH: Parameter = Parameter::optional(
+    "width",
+    side_schema,
+    "Scale a picture down to at most this many pixels wide.",
+);
+const HEIGHT: Parameter = Parameter::optional(
+    "height",
+    side_schema,
+    "Scale a picture down to at most this many pixels high.",
+);
 const LINK: Parameter = Parameter::optional(
     "link",
     || json!({"type": "string", "format": "quorate-link"}),
     "A link created by `linkFile`. It authorizes the download without a token.",
 );
 
-fn side() -> Value {
+fn side_schema() -> Value {
     json!({"type": "integer", "minimum": 1, "maximum": SIDE_MAX})
 }
 
@@ -52,13 +60,13 @@ pub(super) fn routes(table: Table) -> Table {
     const ID: &str = "The file's id.";
     let link = Operation {
         method: Method::POST,
-        ..Operation::passing("/v1/files/{file}/link", "linkFile", "Create a link that needs no token")
+        ..Operation::ephemeral("/v1/files/{file}/link", "linkFile", "Create a link that needs no token")
     };
     table
         .section("Files")
         .add(
             Operation::post("/v1/files", "uploadFile", "Upload a file")
-                .about("The body is the file. A file is deleted once no message or avatar has used it for a day.")
+                .description("The body is the file. A file is deleted once no message or avatar has used it for a day.")
                 .query(&[NAME])
                 .created::<wire::File>()
                 .streamed()
@@ -71,7 +79,9 @@ pub(super) fn routes(table: Table) -> Table {
                 "getFile",
                 "Download a file, a range of it, or a scaled-down picture",
             )
-            .about("Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.")
+            .description(
+                "Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.",
+            )
             .segment::<wire::schema::FileId>("file", ID)
             .query(&[WIDTH, HEIGHT, LINK])
             .errors(&[Code::Forbidden, Code::Invalid])
@@ -79,17 +89,23 @@ pub(super) fn routes(table: Table) -> Table {
             download,
         )
         .add(
-            link.about("The link is valid on every node for 15 minutes, as long as the caller may read the file.")
-                .segment::<wire::schema::FileId>("file", ID)
-                .errors(&[Code::Forbidden])
-                .answers::<wire::FileLink>(200),
-            make_link,
+            link.description(
+                "The link is valid on every node for 15 minutes, as long as the caller may read the file.",
+            )
+            .segment::<wire::schema::FileId>("file", ID)
+            .errors(&[Code::Forbidden])
+            .responds::<wire::FileLink>(200),
+            create_link,
         )
 }
 
 async fn upload(call: Call) -> Result<Response, Problem> {
     let (app, limits) = (&call.app, &call.app.limits);
-    let streamed: &Streamed = call.parts.extensions.get().expect("the operation is declared as streamed");
+    let streamed: &Streamed = call
+        .parts
+        .extensions
+        .get()
+        .expect("the operation is declared as streamed");
     let bytes = streamed.declared_bytes.unwrap_or(0);
     incoming::check_size(bytes, limits)?;
     let params = call.params()?;
@@ -98,13 +114,13 @@ async fn upload(call: Call) -> Result<Response, Problem> {
     let quota_bytes = Some(limits.file_quota_bytes)
         .filter(|quota| *quota > 0)
         .unwrap_or(u64::MAX);
-    let asked = MayUpload {
+    let asked = CheckUpload {
         bytes,
         quota_bytes,
         idempotency_key: headers::idempotency_key(&call.parts.headers)?,
         now_ms: app.replica.status().elapsed_ms,
     };
-    let allowance = call.read(fresh_intent(&call)?, asked).await?.answer;
+    let allowance = call.read(linearizable_intent(&call)?, asked).await?.answer;
     let _share = app.files.uploads.take(allowance.user)?;
 
     let mut body = streamed.body.lock().await;
@@ -126,7 +142,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
 
     // Create the intent after the upload, because the request's time-out starts at the last byte of the body.
     let mut intent = call.write_intent_of(&params)?;
-    intent.set_body_stand_in(Bytes::copy_from_slice(&content.digest.0));
+    intent.set_fingerprint_body(Bytes::copy_from_slice(&content.digest.0));
     let command = AddFile {
         file: File {
             id: FileId(rand::random()),
@@ -143,7 +159,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
     if !allowance.is_repeated {
         app.files.unrecorded.recorded(allowance.user, content.bytes);
     }
-    let file = files::shown(committed.done.clone());
+    let file = files::view(committed.result.clone());
     let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("hex digits are ASCII");
     Ok(reply::json(StatusCode::CREATED, &file)?
         .with(header::ETAG, tag)
@@ -153,12 +169,16 @@ async fn upload(call: Call) -> Result<Response, Problem> {
 
 async fn download(call: Call) -> Result<Response, Problem> {
     let (app, params) = (&call.app, call.params()?);
-    let (intent, id, frame) = (call.read_intent(&params)?, file_in_path(&call)?, frame(&params)?);
+    let (intent, id, frame) = (
+        call.read_intent(&params)?,
+        file_in_path(&call)?,
+        max_picture_size(&params)?,
+    );
     let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is malformed"));
     let link = params.get("link").map(parse).transpose()?;
-    let deadline = latest(intent.options.deadline);
+    let deadline = deadline_with_slack(intent.options.deadline);
     let read = match &link {
-        Some(link) => by_link(&call, intent, id, link).await?,
+        Some(link) => read_by_link(&call, intent, id, link).await?,
         None => {
             call.read(
                 intent,
@@ -170,9 +190,9 @@ async fn download(call: Call) -> Result<Response, Problem> {
             .await?
         }
     };
-    let Readable { file, reader, .. } = read.answer;
+    let ReadableFile { file, reader, .. } = read.answer;
     let held = (
-        app.places.take(Class::Download, None)?,
+        app.concurrency.try_acquire(Class::Download, None)?,
         app.files.downloads.take(reader)?,
     );
     let store = store(&call)?;
@@ -184,7 +204,7 @@ async fn download(call: Call) -> Result<Response, Problem> {
         link: link.as_ref(),
     };
     let smaller = match frame {
-        Some(frame) => app.files.pictures.smaller(&*store, &file, frame, &held.1).await?,
+        Some(frame) => app.files.pictures.thumbnail(&*store, &file, frame, &held.1).await?,
         None => None,
     };
     if let Some(smaller) = &smaller {
@@ -193,7 +213,7 @@ async fn download(call: Call) -> Result<Response, Problem> {
         served.bytes = smaller.bytes.len() as u64;
         (served.media_type, served.name) = (smaller.media_type, None);
     }
-    let (mut response, range) = served.answer(&call.parts)?;
+    let (mut response, range) = served.response(&call.parts)?;
     match smaller {
         _ if range.is_empty() => {}
         Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
@@ -212,27 +232,32 @@ async fn download(call: Call) -> Result<Response, Problem> {
 
 /// Reads a file's metadata on behalf of the user in `link`. All refusals give the same error, so that a forged link
 /// cannot reveal who may read which file.
-async fn by_link(call: &Call, intent: ReadIntent, file: FileId, link: &Link) -> Result<Read<Readable>, Problem> {
+async fn read_by_link(
+    call: &Call,
+    intent: ReadIntent,
+    file: FileId,
+    link: &Link,
+) -> Result<Read<ReadableFile>, Problem> {
     let asked = GetFile {
         file,
         on_behalf_of: Some(link.user),
     };
-    match call.read(intent.of_the_node(), asked).await {
-        Ok(read) if link.is_good(&read.answer.link_key) => {
+    match call.read(intent.into_root(), asked).await {
+        Ok(read) if link.is_valid(&read.answer.link_key) => {
             let user = (link.user != UserId::ROOT).then_some(RateKey::User(link.user));
             front::check_rate(&call.app, user.as_ref())?;
             Ok(read)
         }
-        Err(problem) if !matches!(problem.refused_for(), Some(Code::NotFound | Code::Forbidden)) => Err(problem),
+        Err(problem) if !matches!(problem.refusal_code(), Some(Code::NotFound | Code::Forbidden)) => Err(problem),
         _ => {
-            front::check_rate(&call.app, Some(&RateKey::Nobody))?;
+            front::check_rate(&call.app, Some(&RateKey::Anonymous))?;
             Err(Problem::forbidden("the link is invalid or has expired"))
         }
     }
 }
 
-async fn make_link(call: Call) -> Result<Response, Problem> {
-    let (intent, file) = (fresh_intent(&call)?, file_in_path(&call)?);
+async fn create_link(call: Call) -> Result<Response, Problem> {
+    let (intent, file) = (linearizable_intent(&call)?, file_in_path(&call)?);
     let read = call
         .read(
             intent,
@@ -251,8 +276,8 @@ async fn make_link(call: Call) -> Result<Response, Problem> {
 }
 
 /// Returns the intent for a linearizable read inside a `POST` request, which takes no conditions.
-fn fresh_intent(call: &Call) -> Result<ReadIntent, Problem> {
-    let mut intent = call.passing_intent()?;
+fn linearizable_intent(call: &Call) -> Result<ReadIntent, Problem> {
+    let mut intent = call.ephemeral_intent()?;
     intent.options.level = Level::Linearizable;
     Ok(intent)
 }
@@ -269,7 +294,7 @@ fn file_in_path(call: &Call) -> Result<FileId, Problem> {
 }
 
 /// Returns the maximum width and height of the scaled picture, or `None` if the request asks for no scaling.
-fn frame(params: &Params) -> Result<Option<Size>, Problem> {
+fn max_picture_size(params: &Params) -> Result<Option<Size>, Problem> {
     let side = |name| match params.get(name) {
         None => Ok(SIDE_MAX),
         Some(text) => number(text)

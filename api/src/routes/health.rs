@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::Table;
 use super::cluster::raft_state;
-use crate::operation::{Need, Operation, Parameter};
+use crate::operation::{Occurrence, Operation, Parameter};
 use crate::problem::{Kind, Problem};
 use crate::reply;
 use crate::request::Call;
@@ -17,7 +17,7 @@ use crate::request::Call;
 const PLAIN: &str = "text/plain; charset=utf-8";
 
 const VERBOSE: Parameter = Parameter {
-    need: Need::MayBeEmpty,
+    occurrence: Occurrence::MayBeEmpty,
     ..Parameter::optional(
         "verbose",
         || json!({"type": "string", "enum": ["", "true", "false"]}),
@@ -33,15 +33,19 @@ pub(super) fn routes(table: Table) -> Table {
             live,
         )
         .add(
-            Operation::probe("/readyz", "readyz", "Check that this node knows the leader and has caught up")
-                .query(&[VERBOSE])
-                .text(PLAIN)
-                .errors(&[Kind::NotReady, Kind::ShuttingDown]),
+            Operation::probe(
+                "/readyz",
+                "readyz",
+                "Check that this node knows the leader and has caught up",
+            )
+            .query(&[VERBOSE])
+            .text(PLAIN)
+            .errors(&[Kind::NotReady, Kind::ShuttingDown]),
             ready,
         )
         .add(
             Operation::probe("/leader", "leader", "Check whether this node is the leader")
-                .about("200 on the leader, 503 elsewhere: for load balancers that send all writes to one node.")
+                .description("200 on the leader, 503 elsewhere: for load balancers that send all writes to one node.")
                 .text(PLAIN)
                 .errors(&[Kind::NotReady, Kind::NoLeader]),
             leader,

@@ -5,20 +5,21 @@ use http::StatusCode;
 use quorate_client::wire::{self, HookDeliveryState};
 use quorate_state_machine::Code;
 use quorate_state_machine::consumers::{
-    DeleteQueue, DeliveryState, GetQueue, Letter, ListLetters, ListQueues, Queue, QueueInfo, QueueKind, Requeue,
+    DeleteQueue, DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, Queue, QueueInfo, QueueKind,
+    Requeue,
 };
 use quorate_state_machine::hooks::{Endpoint, Hook, PutHook};
 use quorate_state_machine::push::URL_BYTES_MAX;
 use serde_json::json;
 
-use super::consumers::{letters_page, progress};
-use super::{Table, changes, page_of, with_next_link};
-use crate::bus::signature::shown_secret;
+use super::consumers::{position_page, progress};
+use super::{Table, changes, page_params, with_next_link};
+use crate::bus::signature::format_secret;
 use crate::cursor::{self, List};
 use crate::json::bodies;
 use crate::operation::{Operation, Parameter};
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 const LIST: List = List('h');
@@ -46,19 +47,23 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            of_hook(Operation::put(ONE, "putHook", "Create or update a hook that posts changes to a URL"))
-                .about(
-                    "For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its \
+            of_hook(Operation::put(
+                ONE,
+                "putHook",
+                "Create or update a hook that posts changes to a URL",
+            ))
+            .description(
+                "For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its \
                      secret, and resumes it if it is paused.",
-                )
-                .json::<wire::PutHook>()
-                .moving_entity::<wire::HookWithSecret>()
-                .errors(&[Code::Conflict]),
+            )
+            .json::<wire::PutHook>()
+            .volatile_entity::<wire::HookWithSecret>()
+            .errors(&[Code::Conflict]),
             put,
         )
         .add(
             of_hook(Operation::read(ONE, "getHook", "Read a hook's settings and progress"))
-                .moving_entity::<wire::Hook>(),
+                .volatile_entity::<wire::Hook>(),
             get,
         )
         .add(
@@ -68,14 +73,18 @@ pub(super) fn routes(table: Table) -> Table {
             delete,
         )
         .add(
-            of_hook(Operation::read("/v1/hooks/{hook}/deliveries", "listHookDeliveries", "List a hook's deliveries"))
-                .list::<wire::HookDeliveryList>()
-                .query(&[STATE]),
+            of_hook(Operation::read(
+                "/v1/hooks/{hook}/deliveries",
+                "listHookDeliveries",
+                "List a hook's deliveries",
+            ))
+            .list::<wire::HookDeliveryList>()
+            .query(&[STATE]),
             deliveries,
         )
         .add(
             of_hook(Operation::post(RETRY, "retryHookDelivery", "Send a change again"))
-                .about("If the delivery is still pending, its next attempt is made without further delay.")
+                .description("If the delivery is still pending, its next attempt is made without further delay.")
                 .segment::<wire::schema::Position>("id", "The delivery's id, which is the position of its change.")
                 .no_content()
                 .errors(&[Code::Conflict]),
@@ -85,11 +94,11 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let ((after, limit), kind) = (page_of(&params, LIST)?, QueueKind::Hook);
+    let ((after, limit), kind) = (page_params(&params, LIST)?, QueueKind::Hook);
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListQueues { kind, after, limit }).await?;
     let list = wire::HookList {
-        hooks: read.answer.items.iter().map(shown).collect(),
+        hooks: read.answer.items.iter().map(render).collect(),
         next_cursor: read.answer.next.map(|last| cursor::encode(LIST, &last)),
     };
     let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
@@ -111,22 +120,22 @@ async fn put(call: Call) -> Result<Response, Problem> {
     let command = PutHook {
         hook: call.name("hook")?,
         endpoint: Endpoint { url, secret },
-        wanted: changes::wanted(room, events)?,
+        wanted: changes::parse_filter(room, events)?,
     };
     let committed = call.write(intent, command).await?;
     let answer = wire::HookWithSecret {
-        hook: shown(&committed.done),
-        secret: shown_secret(&hook_of(&committed.done).endpoint.secret),
+        hook: render(&committed.result),
+        secret: format_secret(&hook_of(&committed.result).endpoint.secret),
     };
     let response = reply::json(StatusCode::OK, &answer)?;
-    Ok(response.with_etag(committed.done.rev.0).with_commit(&committed))
+    Ok(response.with_etag(committed.result.rev.0).with_commit(&committed))
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let queue = Queue::hook(call.name("hook")?);
     let read = call.read(intent, GetQueue { queue }).await?;
-    let response = reply::json(StatusCode::OK, &shown(&read.answer))?;
+    let response = reply::json(StatusCode::OK, &render(&read.answer))?;
     Ok(response.with_etag(read.answer.rev.0).with_position(read.position))
 }
 
@@ -139,7 +148,7 @@ async fn delete(call: Call) -> Result<Response, Problem> {
 
 async fn deliveries(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = letters_page(&params, DELIVERIES)?;
+    let (after, limit) = position_page(&params, DELIVERIES)?;
     let (state, shown_state) = match params.get("state") {
         None | Some("pending") => (DeliveryState::Pending, HookDeliveryState::Pending),
         Some("failed") => (DeliveryState::Dead, HookDeliveryState::Failed),
@@ -147,14 +156,14 @@ async fn deliveries(call: Call) -> Result<Response, Problem> {
         Some(_) => return Err(Problem::bad_request("state must be pending, failed or delivered")),
     };
     let intent = call.read_intent(&params)?;
-    let question = ListLetters {
+    let question = ListDeliveries {
         queue: Queue::hook(call.name("hook")?),
         state,
         after,
         limit,
     };
     let read = call.read(intent, question).await?;
-    let shown = |letter: Letter| wire::HookDelivery {
+    let shown = |letter: DeliveryRecord| wire::HookDelivery {
         id: letter.item.position.to_string(),
         state: shown_state,
         event: letter.item.kind.name().to_owned(),
@@ -185,7 +194,7 @@ fn hook_of(queue: &QueueInfo) -> &Hook {
     queue.hook.as_ref().expect("a hook's queue has hook settings")
 }
 
-fn shown(queue: &QueueInfo) -> wire::Hook {
+fn render(queue: &QueueInfo) -> wire::Hook {
     let hook = hook_of(queue);
     wire::Hook {
         hook: queue.name.clone(),

@@ -4,17 +4,17 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{About, Deed};
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::{
     Caller, Code, Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity, fields,
 };
 use serde_json::json;
 
 use super::{Table, passwords};
-use crate::issuers::{JWT_BYTES_MAX, Proven};
+use crate::issuers::{JWT_BYTES_MAX, VerifiedToken};
 use crate::operation::{Operation, Parameter};
 use crate::problem::{Kind, Problem};
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, SignIn};
 use crate::{checks, time, token};
 
@@ -35,14 +35,14 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Sessions")
         .add(
             Operation::read(IDENTITIES, "listIdentities", "List a user's external identities")
-                .about("For the user, admins and root.")
-                .answers::<wire::IdentityList>(200)
+                .description("For the user, admins and root.")
+                .responds::<wire::IdentityList>(200)
                 .errors(&[Code::Forbidden]),
             list,
         )
         .add(
             Operation::post(IDENTITIES, "addIdentity", "Link an external identity to a user")
-                .about(
+                .description(
                     "Users prove the identity with a JWT. Admins and root may give the issuer and subject instead.",
                 )
                 .json::<wire::NewIdentity>()
@@ -52,16 +52,12 @@ pub(super) fn routes(table: Table) -> Table {
             add,
         )
         .add(
-            Operation::delete(
-                IDENTITIES,
-                "removeIdentity",
-                "Unlink an external identity from a user",
-            )
-            .about("The user's sessions stay valid.")
-            .query(&[ISSUER, SUBJECT])
-            .errors(&[Code::Forbidden, Code::Conflict])
-            .no_content()
-            .also_in_transactions(),
+            Operation::delete(IDENTITIES, "removeIdentity", "Unlink an external identity from a user")
+                .description("The user's sessions stay valid.")
+                .query(&[ISSUER, SUBJECT])
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
             remove,
         )
 }
@@ -77,12 +73,16 @@ pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Re
         _ => None,
     };
     let SignIn { intent, .. } = call.admit_sign_in(sign_in).await?;
-    let refused = |about, problem: &Problem| call.note_refused(None, (Deed::SignIn, about), problem);
+    let refused = |about, problem: &Problem| call.note_refused(None, (AuditAction::SignIn, about), problem);
     let proven = call.app.issuers.verify(&jwt, intent.deadline()).await;
-    let Proven { identity, new, ttl_ms } = proven.inspect_err(|problem| refused(Vec::new(), problem))?;
+    let VerifiedToken {
+        identity,
+        new_user: new,
+        ttl_ms,
+    } = proven.inspect_err(|problem| refused(Vec::new(), problem))?;
     // Limit the rate even for valid JWTs, because each sign-in writes to the log.
     let allowed = call.app.sign_ins.check(&call.parts, &identity.subject);
-    allowed.inspect_err(|problem| refused(vec![About::Identity(identity.clone())], problem))?;
+    allowed.inspect_err(|problem| refused(vec![AuditDetail::Identity(identity.clone())], problem))?;
     let (secret, committed) = match own {
         Some(token) => {
             let prolong = ProlongSession {
@@ -104,7 +104,7 @@ pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Re
             (secret, call.write(intent, begin).await?)
         }
     };
-    let SessionCreated { user, expires_at_ms } = &committed.done;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
     let session = wire::Session {
         // A session's number is the revision that created it.
         session: own.is_none().then_some(committed.position.revision.0),
@@ -112,7 +112,7 @@ pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Re
         expires_at: time::format_ms(*expires_at_ms),
         user: user.clone(),
     };
-    Ok(passwords::secret(&session)?.with_commit(&committed))
+    Ok(passwords::secret_response(&session)?.with_commit(&committed))
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {

@@ -13,12 +13,12 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::Table;
-use super::moderation::shown_invitation;
+use super::moderation::render_invitation;
 use super::presence::PRESENCE;
 use crate::cursor::{self, List};
 use crate::header_names::{LAST_EVENT_ID, X_LEVEL};
 use crate::inbox::subscription::{Batch, Start, Subscription};
-use crate::inbox::written::{FRAME_BYTES, Written, bytes_of};
+use crate::inbox::written::{EncodedEvent, FRAME_BYTES, bytes_of};
 use crate::inbox::{Reader, problem, recent, run};
 use crate::json::Object;
 use crate::operation::{Operation, Parameter, WAIT_MS};
@@ -27,7 +27,7 @@ use crate::places::Class;
 use crate::presence::find;
 use crate::problem::Problem;
 use crate::replica::Level;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::{answer, checks, headers, shown};
 
@@ -53,7 +53,9 @@ pub(super) fn routes(table: Table) -> Table {
                 "getOverview",
                 "List the caller's rooms, the most recently active first",
             )
-            .about("Includes each room's last message. Start the feed at `position`, which is equal on all pages.")
+            .description(
+                "Includes each room's last message. Start the feed at `position`, which is equal on all pages.",
+            )
             .list::<wire::Overview>()
             .query(&[ROOM])
             .errors(&[Code::Forbidden, Code::NotFound, Code::NotAMember, Code::Conflict]),
@@ -61,7 +63,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read("/v1/stream", "streamAll", "Stream all events for the caller")
-                .about(
+                .description(
                     "Server-Sent Events from all the caller's rooms, in one ordered stream. `Last-Event-ID` overrides \
                      `position`.",
                 )
@@ -73,23 +75,25 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read("/v1/sync", "sync", "Poll for all events for the caller")
-                .about("Returns the events of `/v1/stream` by long poll. Repeat with the `position` of the response.")
+                .description(
+                    "Returns the events of `/v1/stream` by long poll. Repeat with the `position` of the response.",
+                )
                 .query(&[POSITION, WAIT_MS, PRESENCE])
-                .answers::<wire::Sync>(200)
+                .responds::<wire::Sync>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             sync,
         )
 }
 
 /// The cursor at which the next page of an overview begins.
-struct Place {
+struct OverviewCursor {
     /// The position of the first page, which all later pages repeat.
     position: Position,
     last: (Revision, RoomId),
 }
 
-impl Place {
-    fn read(cursor: &str) -> Result<Self, Problem> {
+impl OverviewCursor {
+    fn decode(cursor: &str) -> Result<Self, Problem> {
         let text = cursor::decode(LIST, cursor)?;
         let mut parts = text.split('-');
         let mut next = || parts.next().unwrap_or_default();
@@ -101,7 +105,7 @@ impl Place {
         Ok(Self { position, last })
     }
 
-    fn write(&self) -> String {
+    fn encode(&self) -> String {
         let (Revision(rev), RoomId(room)) = self.last;
         cursor::encode(LIST, &format!("{}-{rev}-{room}", self.position))
     }
@@ -110,7 +114,7 @@ impl Place {
 pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let limit = params.limit()?;
-    let place = params.get("cursor").map(Place::read).transpose()?;
+    let place = params.get("cursor").map(OverviewCursor::decode).transpose()?;
     let intent = call.read_intent(&params)?;
     if let Some(room) = params.get("room") {
         checks::name("room", room)?;
@@ -139,7 +143,7 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     let next = found
         .last()
         .filter(|_| !is_last)
-        .map(|last| Place { position, last: *last });
+        .map(|last| OverviewCursor { position, last: *last });
 
     let mut intent = intent;
     intent.options.level = Level::Local;
@@ -149,8 +153,8 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     };
     let rooms = found.into_iter().map(|(_, room)| room).collect();
     let read = call.read(intent, GetSummaries { rooms }).await?;
-    let invitations: Vec<_> = invitations.into_iter().map(shown_invitation).collect();
-    let next_cursor = next.map(|next| next.write());
+    let invitations: Vec<_> = invitations.into_iter().map(render_invitation).collect();
+    let next_cursor = next.map(|next| next.encode());
     let overview = Object::default()
         .field("position", &position.to_string())
         .list("rooms", read.answer.into_iter().map(shown::summary))
@@ -161,19 +165,19 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
 }
 
 /// The caller of a user feed request, and the position at which the feed starts.
-struct Follower {
+struct Subscriber {
     caller: Caller,
     user: UserId,
     position: Position,
     /// The revision at the time of the request. The feed must catch up to at least this revision.
-    now: Revision,
+    at_least: Revision,
     level: &'static str,
     watches: Vec<(UserId, String)>,
 }
 
 /// Identifies the caller and the start of the feed. With a `given` position this needs no leader, because the feed
 /// never moves backwards and skips no event.
-async fn follower(call: &Call, params: &Params, given: Option<Position>) -> Result<Follower, Problem> {
+async fn subscriber(call: &Call, params: &Params, given: Option<Position>) -> Result<Subscriber, Problem> {
     let mut intent = call.read_intent(params)?;
     if let Some(position) = given {
         // This node may lag behind the node that returned the position.
@@ -189,11 +193,11 @@ async fn follower(call: &Call, params: &Params, given: Option<Position>) -> Resu
     let who = call.read(intent, WhoAmI).await?;
     let watches = params.all(PRESENCE.name).map(str::to_owned).collect();
     let watches = find(&call.app, &caller, watches, deadline).await?;
-    Ok(Follower {
+    Ok(Subscriber {
         caller,
         user: who.answer.id,
         position: given.unwrap_or(who.position),
-        now: who.position.revision,
+        at_least: who.position.revision,
         level,
         watches,
     })
@@ -203,15 +207,15 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let given = params.position(POSITION.name)?;
     let resumed = headers::position(&call.parts.headers, &LAST_EVENT_ID)?;
-    let Follower {
+    let Subscriber {
         caller,
         user,
         position,
-        now,
+        at_least: now,
         level,
         watches,
-    } = follower(&call, &params, resumed.or(given)).await?;
-    let place = call.app.place(Class::Stream, &call.parts.headers).await?;
+    } = subscriber(&call, &params, resumed.or(given)).await?;
+    let place = call.app.acquire_permit(Class::Stream, &call.parts.headers).await?;
     let start = Start {
         caller,
         user,
@@ -231,16 +235,16 @@ pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let given = params.position(POSITION.name)?;
     let wait_ms = params.wait_ms()?;
-    let Follower {
+    let Subscriber {
         caller,
         user,
         position,
-        now,
+        at_least: now,
         level,
         watches,
-    } = follower(&call, &params, given).await?;
+    } = subscriber(&call, &params, given).await?;
     if wait_ms > 0 {
-        call.waiting().await?;
+        call.begin_long_poll().await?;
     }
     let start = Start {
         caller,
@@ -255,16 +259,16 @@ pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
     let begun = Subscription::begin(Arc::clone(&call.app), start).await;
     let (mut subscription, missed) = begun.map_err(refused)?;
     if missed.is_none() && wait_ms == 0 {
-        call.waiting().await?;
+        call.begin_long_poll().await?;
     }
-    let heard = run::once(&mut subscription, missed, until, deadline.into()).await;
+    let heard = run::poll(&mut subscription, missed, until, deadline.into()).await;
     let Batch { events, share } = heard.map_err(refused)?;
     let next = subscription.position();
-    let body = written(&events, next, subscription.is_behind());
+    let body = encode_sync(&events, next, subscription.is_behind());
     let bytes = body.len() as u64;
     let mut response = reply::json_bytes(StatusCode::OK, body);
     if let Some(share) = share {
-        response = answer::holding(share, bytes, response);
+        response = answer::attach_share(share, bytes, response);
     }
     Ok(response
         .with(X_LEVEL, HeaderValue::from_static(level))
@@ -272,7 +276,7 @@ pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
 }
 
 /// Builds the JSON of a [`wire::Sync`] from events that are already encoded.
-fn written(events: &[Written], next: Position, more: bool) -> Vec<u8> {
+fn encode_sync(events: &[EncodedEvent], next: Position, more: bool) -> Vec<u8> {
     // The extra `FRAME_BYTES` are for the JSON object around the events.
     let mut out = Vec::with_capacity(bytes_of(events) + FRAME_BYTES);
     out.extend_from_slice(b"{\"events\":[");

@@ -5,7 +5,9 @@ use axum::response::Response;
 use http::uri::Authority;
 use http::{Method, StatusCode, header};
 use quorate_client::wire;
-use quorate_state_machine::incoming::{AddIncoming, DeleteIncoming, FindIncoming, Incoming, ListIncoming, Poster};
+use quorate_state_machine::incoming::{
+    AddIncoming, DeleteIncoming, FindIncoming, Incoming, IncomingTarget, ListIncoming,
+};
 use quorate_state_machine::{Code, Conditions, Envelope, Idempotency, RoomId, SpaceId};
 use schemars::json_schema;
 use xxhash_rust::xxh3::xxh3_128;
@@ -18,9 +20,9 @@ use crate::params::number;
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 use crate::replica::WriteOptions;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
-use crate::sending::Outgoing;
+use crate::sending::MessagesToSend;
 use crate::{checks, front, headers, token};
 
 pub(super) fn routes(table: Table) -> Table {
@@ -29,16 +31,18 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Incoming hooks")
         .add(
             Operation::post(ALL, "createIncoming", "Create a secret URL that posts to the room")
-                .about("For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.")
-                .without_key()
+                .description(
+                    "For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.",
+                )
+                .without_idempotency_key()
                 .json::<wire::NewIncoming>()
-                .answers::<wire::IncomingWithUrl>(201)
+                .responds::<wire::IncomingWithUrl>(201)
                 .errors(&[Code::Conflict, Code::Invalid]),
             create,
         )
         .add(
             Operation::read(ALL, "listIncoming", "List the incoming hooks of a room")
-                .answers::<wire::IncomingList>(200),
+                .responds::<wire::IncomingList>(200),
             list,
         )
         .add(
@@ -52,12 +56,12 @@ pub(super) fn routes(table: Table) -> Table {
             .errors(&[Code::Conflict]),
             delete,
         )
-        .add(posting(), post)
+        .add(post_operation(), post)
 }
 
 /// Describes the operation that posts a message. It takes no caller and no conditions, and accepts any media type.
-fn posting() -> Operation {
-    let mut operation = Operation::passing(INCOMING_ROUTE, "postIncoming", "Post a message in Slack's format");
+fn post_operation() -> Operation {
+    let mut operation = Operation::ephemeral(INCOMING_ROUTE, "postIncoming", "Post a message in Slack's format");
     operation.method = Method::POST;
     operation.headers.retain(|name| *name != X_USER);
     operation
@@ -71,7 +75,7 @@ fn posting() -> Operation {
         })
     });
     operation
-        .about("The URL is the credential. Unknown fields are ignored. A form with JSON in `payload` also works.")
+        .description("The URL is the credential. Unknown fields are ignored. A form with JSON in `payload` also works.")
         .segment::<String>("token", "The secret part of the hook's URL.")
         .header(IDEMPOTENCY_KEY)
         .errors(&[Code::Forbidden, Code::IdempotencyMismatch])
@@ -94,8 +98,8 @@ async fn create(call: Call) -> Result<Response, Problem> {
         token: token::hash(&secret),
     };
     let committed = call.write(intent, command).await?;
-    let url = format!("{}/in/{}-{secret}", origin(&call), committed.done.room.0);
-    let Incoming { name, sender, .. } = committed.done.clone();
+    let url = format!("{}/in/{}-{secret}", origin(&call), committed.result.room.0);
+    let Incoming { name, sender, .. } = committed.result.clone();
     let sender = sender.expect("the sender of a new hook exists");
     Ok(reply::json(StatusCode::CREATED, &wire::IncomingWithUrl { name, sender, url })?.with_commit(&committed))
 }
@@ -137,11 +141,11 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let room = call.name("room")?;
     let read = call.read(intent, ListIncoming { room }).await?;
-    let incoming = read.answer.into_iter().map(shown).collect();
+    let incoming = read.answer.into_iter().map(render).collect();
     Ok(reply::json(StatusCode::OK, &wire::IncomingList { incoming })?.with_position(read.position))
 }
 
-fn shown(Incoming { name, sender, .. }: Incoming) -> wire::Incoming {
+fn render(Incoming { name, sender, .. }: Incoming) -> wire::Incoming {
     wire::Incoming { name, sender }
 }
 
@@ -159,9 +163,13 @@ async fn post(call: Call) -> Result<Response, Problem> {
         deadline: call.deadline()?,
         redirect: false,
     };
-    let Poster { room, name, caller, .. } = poster(&call, &token).await?;
+    let IncomingTarget { room, name, caller, .. } = authenticate_hook(&call, &token).await?;
     // The request gave up its first processing permit while it waited for the hook lookup, so take another.
-    let turn = call.app.turns.take(call.body.len(), call.timeout()?).await?;
+    let turn = call
+        .app
+        .long_work
+        .acquire_for_body(call.body.len(), call.timeout()?)
+        .await?;
     let mut message = wire::Post::new(slack::text_of(&call.body)?);
     drop(turn);
     message.attributes = Some([("incoming".to_owned(), name.into())].into_iter().collect());
@@ -171,11 +179,11 @@ async fn post(call: Call) -> Result<Response, Problem> {
         request_id: call.request_id.clone(),
         // Hash the key with the token, so that it cannot collide with the idempotency keys of the hook's sender.
         idempotency: key.map(|key| Idempotency {
-            key: format!("incoming-{}", token::hex_of(&[&token, &key])),
+            key: format!("incoming-{}", token::hex_digest(&[&token, &key])),
             fingerprint: xxh3_128(&call.body),
         }),
         conditions: Conditions::default(),
-        command: Outgoing::one(message)?.into_command(room)?.into(),
+        command: MessagesToSend::one(message)?.into_command(room)?.into(),
     };
     let committed = call.app.propose(envelope, options, INCOMING_ROUTE).await?;
     Ok(reply::plain(StatusCode::OK, "ok").with_commit(&committed))
@@ -183,8 +191,8 @@ async fn post(call: Call) -> Result<Response, Problem> {
 
 /// Looks up the hook for `token` and applies the rate limit. The request counts against the hook's sender or, if the
 /// token is invalid, against the bucket shared by all unauthenticated requests.
-async fn poster(call: &Call, token: &str) -> Result<Poster, Problem> {
-    let mut intent = call.read_intent(&call.params()?)?.of_the_node();
+async fn authenticate_hook(call: &Call, token: &str) -> Result<IncomingTarget, Problem> {
+    let mut intent = call.read_intent(&call.params()?)?.into_root();
     intent.options.min_position = None;
     // No room has the id 0, so a malformed token is refused like any other invalid token.
     let (room, secret) = token.split_once('-').unwrap_or_default();
@@ -193,7 +201,7 @@ async fn poster(call: &Call, token: &str) -> Result<Poster, Problem> {
     let bucket = match &found {
         // Limit the rate even if the sender is root, so that a leaked URL does not allow unlimited requests.
         Ok(found) => Some(RateKey::User(found.answer.sender)),
-        Err(problem) => problem.refused_for().map(|_| RateKey::Nobody),
+        Err(problem) => problem.refusal_code().map(|_| RateKey::Anonymous),
     };
     front::check_rate(&call.app, bucket.as_ref())?;
     Ok(found?.answer)

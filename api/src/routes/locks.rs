@@ -8,13 +8,13 @@ use quorate_client::wire;
 use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_state_machine::apply::{Acquired, LockHeld, LockWaiting, Renewed};
 use quorate_state_machine::{
-    AcquireLock, BreakLock, Caller, Code, FencingToken, GetFullLock, ListFullLocks, Listed, Position, Rejection,
+    AcquireLock, BreakLock, Caller, Code, FencingToken, GetFullLock, ListFullLocks, ListPage, Position, Rejection,
     ReleaseLock, RenewLock, ShareLock, Topic, WaiterId, fields,
 };
 use serde_json::json;
 
-use super::{Table, page_of, with_next_link};
-use crate::asking::{Committed, header, latest};
+use super::{Table, page_params, with_next_link};
+use crate::asking::{Committed, deadline_with_slack, position_header};
 use crate::cursor::{self, List};
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
 use crate::json::{Object, bodies};
@@ -22,9 +22,9 @@ use crate::operation::{Operation, Parameter};
 use crate::params::{Params, number};
 use crate::problem::{Kind, Problem};
 use crate::replica::{Level, ReadOptions};
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, WriteIntent};
-use crate::waiting::{self, Decided, Ended, Waiter};
+use crate::waiting::{self, WaitEnd, WaitOutcome, Waiter};
 use crate::watching::{self, Subject};
 use crate::{checks, shown, sse};
 
@@ -55,20 +55,20 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(ONE, "acquireLock", "Acquire a lock, or wait for it")
-                .about(
+                .description(
                     "Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. \
                      Count `expires_in_ms` from just before you sent the request. A write with \
                      `If-Lock: NAME;token=N` is applied only while the lock is held with that token.",
                 )
                 .json::<wire::AcquireLock>()
-                .answers::<wire::HeldLock>(200)
+                .responds::<wire::HeldLock>(200)
                 .errors(&[Code::LockHeld, Code::Conflict])
                 .also_in_transactions(),
             acquire,
         )
         .add(
             Operation::read(ONE, "getLock", "Show who holds a lock, and who waits for it")
-                .moving_entity::<wire::LockStatus>(),
+                .volatile_entity::<wire::LockStatus>(),
             get,
         )
         .add(
@@ -83,13 +83,13 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::post("/v1/locks/{lock}/renew", "renewLock", "Renew a lock")
                 .json::<wire::RenewLock>()
                 .errors(&[Code::Forbidden])
-                .answers::<wire::HeldLock>(200)
+                .responds::<wire::HeldLock>(200)
                 .also_in_transactions(),
             renew,
         )
         .add(
             Operation::read("/v1/locks/{lock}/stream", "streamLock", "Follow a lock")
-                .about(watching::ABOUT)
+                .description(watching::DESCRIPTION)
                 .events::<wire::events::LockEvents>(),
             stream,
         )
@@ -126,17 +126,17 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
     }
     let intent = intent.authenticated(&call).await?;
     if wait_ms > 0 {
-        call.waiting().await?;
+        call.begin_long_poll().await?;
     }
 
     let deadline = intent.deadline() + Duration::from_millis(wait_ms);
     let caller = intent.caller()?;
     let mut waiter = Waiter::new(&call, &lock, intent.has_key(), intent.deadline());
     command.waiter = waiter.id();
-    let committed = match ask(&call, intent, mode, command).await {
+    let committed = match propose_acquire(&call, intent, mode, command).await {
         Ok(committed) => committed,
         Err(problem) if problem.is_outcome_unknown() => {
-            waiter.unsettled();
+            waiter.outcome_unknown();
             return Err(problem);
         }
         Err(problem) => {
@@ -145,7 +145,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
         }
     };
     let Committed {
-        done,
+        result: done,
         position,
         replayed,
     } = committed;
@@ -153,23 +153,23 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
         Acquired::Waiting(waiting) => waiting,
         Acquired::Held(done) => {
             waiter.answered();
-            return held(
+            return held_response(
                 &lock,
                 mode,
                 &Committed {
-                    done,
+                    result: done,
                     position,
                     replayed,
                 },
             );
         }
     };
-    waiter.waits_since(since);
-    match waiting::follow(&call.app, &caller, id, since, position, deadline).await {
-        Ended::Decided { wait, position } => {
+    waiter.set_since(since);
+    match waiting::wait_for_outcome(&call.app, &caller, id, since, position, deadline).await {
+        WaitEnd::Decided { wait, position } => {
             waiter.answered();
             match wait {
-                Decided::Granted { token, expires_ms } => {
+                WaitOutcome::Granted { token, expires_ms } => {
                     // If this node's clock lags, it overestimates the remaining time, but the result is still safe. The
                     // client counts from before it sent the request, which was before the grant.
                     let expires_in_ms = expires_ms.saturating_sub(call.app.replica.status().elapsed_ms);
@@ -178,30 +178,30 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
                         token: FencingToken(token),
                         expires_in_ms,
                     };
-                    held(
+                    held_response(
                         &lock,
                         mode,
                         &Committed {
-                            done,
+                            result: done,
                             position,
                             replayed,
                         },
                     )
                 }
-                Decided::Over => Err(over(&call, &lock, position, replayed, deadline).await),
+                WaitOutcome::NotGranted => Err(wait_ended_problem(&call, &lock, position, replayed, deadline).await),
             }
         }
-        Ended::OutOfTime => {
-            waiter.unsettled();
+        WaitEnd::TimedOut => {
+            waiter.outcome_unknown();
             Err(Problem::new(
                 Kind::CommitUnknown,
                 "timed out before the outcome of the wait for the lock was known",
             ))
         }
         // Dropping `waiter` abandons the wait.
-        Ended::Revoked => Err(Problem::unauthenticated("the session ended while waiting for the lock")),
-        Ended::ShuttingDown => {
-            waiter.node_goes();
+        WaitEnd::Revoked => Err(Problem::unauthenticated("the session ended while waiting for the lock")),
+        WaitEnd::ShuttingDown => {
+            waiter.node_shutting_down();
             // The request was already proposed, so a retry with the same idempotency key may still get the lock.
             Err(Problem::new(Kind::ShuttingDown, "this node is shutting down").with_outcome_unknown())
         }
@@ -217,19 +217,19 @@ async fn acquire_as_step(
     command: AcquireLock,
 ) -> Result<Response, Problem> {
     if command.wait_ms > 0 {
-        call.only_alone("a wait for a lock")?;
+        call.refuse_in_transaction("a wait for a lock")?;
     }
     let (lock, deadline) = (command.lock.clone(), intent.deadline());
-    match ask(call, intent, mode, command).await {
-        Ok(committed) => match committed.done.clone() {
-            Acquired::Held(done) => held(&lock, mode, &committed.with(done)),
+    match propose_acquire(call, intent, mode, command).await {
+        Ok(committed) => match committed.result.clone() {
+            Acquired::Held(done) => held_response(&lock, mode, &committed.with(done)),
             Acquired::Waiting(_) => Err(Problem::internal("a transaction was queued for a lock", true)),
         },
         Err(problem) => Err(with_held_by(call, &lock, problem, deadline).await),
     }
 }
 
-async fn ask(
+async fn propose_acquire(
     call: &Call,
     intent: WriteIntent,
     mode: wire::LockMode,
@@ -242,9 +242,10 @@ async fn ask(
 }
 
 /// Returns the error for a wait that ended without the lock being granted.
-async fn over(call: &Call, lock: &str, position: Position, replayed: bool, deadline: Instant) -> Problem {
+async fn wait_ended_problem(call: &Call, lock: &str, position: Position, replayed: bool, deadline: Instant) -> Problem {
     let detail = format!("the lock \"{lock}\" is held, and the wait is over");
-    let problem = Problem::refused(Rejection::new(Code::LockHeld, detail)).with_header(X_POSITION, header(position));
+    let problem =
+        Problem::refused(Rejection::new(Code::LockHeld, detail)).with_header(X_POSITION, position_header(position));
     let problem = if replayed {
         problem.with_header(IDEMPOTENCY_REPLAYED, HeaderValue::from_static("true"))
     } else {
@@ -267,7 +268,7 @@ async fn with_held_by(call: &Call, lock: &str, problem: Problem, deadline: Insta
     };
     // Reading as root is safe, because any caller that may acquire a lock may also read it.
     let asked = call.app.replica.ask(Caller::Root, query, options);
-    match tokio::time::timeout_at(latest(deadline), asked)
+    match tokio::time::timeout_at(deadline_with_slack(deadline), asked)
         .await
         .map(|read| read.map(|read| read.answer))
     {
@@ -287,19 +288,19 @@ pub(super) async fn renew(call: Call) -> Result<Response, Problem> {
         ttl_ms,
     };
     let committed = call.write(intent, command).await?;
-    match committed.done.clone() {
-        Renewed::Exclusive(done) => held(&lock, wire::LockMode::Exclusive, &committed.with(done)),
-        Renewed::Shared(shared) => held(&lock, wire::LockMode::Shared, &committed.with(shared.held)),
+    match committed.result.clone() {
+        Renewed::Exclusive(done) => held_response(&lock, wire::LockMode::Exclusive, &committed.with(done)),
+        Renewed::Shared(shared) => held_response(&lock, wire::LockMode::Shared, &committed.with(shared.held)),
     }
 }
 
 /// Builds the response for a caller that has acquired or renewed the lock.
-fn held(lock: &str, mode: wire::LockMode, committed: &Committed<LockHeld>) -> Result<Response, Problem> {
+fn held_response(lock: &str, mode: wire::LockMode, committed: &Committed<LockHeld>) -> Result<Response, Problem> {
     let LockHeld {
         owner,
         token,
         expires_in_ms,
-    } = &committed.done;
+    } = &committed.result;
     let held = wire::HeldLock {
         lock: lock.to_owned(),
         owner: owner.clone(),
@@ -352,10 +353,10 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListFullLocks { after, limit }).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let now_ms = call.app.replica.status().elapsed_ms;
     let next_cursor = next.map(|last| cursor::encode(LIST, &last));
     let list = Object::default()
@@ -371,9 +372,9 @@ async fn stream(call: Call) -> Result<Response, Problem> {
     let subject = Subject {
         topic: Topic::lock(&lock),
         absent: Some(sse::json(&shown::unknown_lock(&lock))),
-        question: GetFullLock { lock },
+        query: GetFullLock { lock },
         event: "lock",
-        shown: |lock, now_ms| (lock.lock.rev.0, shown::lock(lock, now_ms).end()),
+        render: |lock, now_ms| (lock.lock.rev.0, shown::lock(lock, now_ms).finish()),
     };
     watching::stream(&call, intent, subject).await
 }

@@ -4,14 +4,14 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::apply::Joined;
-use quorate_state_machine::{Code, ListMembers, Listed, Member, PutMember, RemoveMember, Role};
+use quorate_state_machine::{Code, ListMembers, ListPage, Member, PutMember, RemoveMember, Role};
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::time::format_ms;
 
@@ -28,7 +28,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(ONE, "putMember", "Add a member, or change a member's role")
-                .about("If `role` is omitted, a new member gets `member` and an existing member keeps their role.")
+                .description(
+                    "If `role` is omitted, a new member gets `member` and an existing member keeps their role.",
+                )
                 .optional_json::<wire::PutMember>()
                 .entity::<wire::Member>()
                 .created::<wire::Member>()
@@ -47,13 +49,13 @@ pub(super) fn routes(table: Table) -> Table {
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
     let read = call.read(intent, ListMembers { room, after, limit }).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let list = wire::MemberList {
-        members: items.into_iter().map(shown_member).collect(),
+        members: items.into_iter().map(render_member).collect(),
         next_cursor: next.map(|last| cursor::encode(LIST, &last)),
     };
     let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
@@ -70,8 +72,8 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
         role: role.map(role_from),
     };
     let committed = call.write(intent, command).await?;
-    let Joined { member, created } = &committed.done;
-    let member = shown_member(member.clone());
+    let Joined { member, created } = &committed.result;
+    let member = render_member(member.clone());
     let response = if *created {
         reply::json(StatusCode::CREATED, &member)?.with_location(call.parts.uri.path())
     } else {
@@ -87,7 +89,7 @@ pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-fn shown_member(member: Member) -> wire::Member {
+fn render_member(member: Member) -> wire::Member {
     wire::Member {
         user: member.user,
         role: json::role(member.role),

@@ -3,20 +3,20 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::apply::SendAnswer;
+use quorate_state_machine::apply::SendResponse;
 use quorate_state_machine::{Code, GetMessage, GetPage, Page, Seq};
 use serde_json::json;
 
 use super::{Table, reactions, threads};
 use crate::headers;
 use crate::json::bodies::BatchPost;
-use crate::message::{Extra, PageBody};
+use crate::message::{ExtraField, PageBody};
 use crate::operation::{LIMIT, Operation, Parameter, seq};
 use crate::params::Params;
 use crate::problem::{Problem, quotable};
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
-use crate::sending::{self, Outgoing};
+use crate::sending::{self, MessagesToSend};
 use crate::time::parse_ms;
 
 pub(super) const AFTER: Parameter = Parameter::optional("after", seq, "Return the messages after this seq.");
@@ -40,7 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Messages")
         .add(
             Operation::post(ALL, "sendMessage", "Send a message")
-                .about("With a `client_id`, the request is safe to repeat for as long as the message exists.")
+                .description("With a `client_id`, the request is safe to repeat for as long as the message exists.")
                 .json::<wire::Post>()
                 .created::<wire::Sent>()
                 .errors(&[Code::Invalid])
@@ -49,12 +49,12 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read(ALL, "listMessages", "Read a page of the history")
-                .about(
+                .description(
                     "Oldest first. Give at most one of `after`, `before`, `around` and `at`. Without any of them, \
                      the newest page is returned.",
                 )
                 .query(&[LIMIT, AFTER, BEFORE, AROUND, AT, WITH])
-                .answers::<wire::MessagePage>(200),
+                .responds::<wire::MessagePage>(200),
             page,
         )
         .add(
@@ -63,9 +63,9 @@ pub(super) fn routes(table: Table) -> Table {
                 "sendBatch",
                 "Send up to 1000 messages, all or none",
             )
-            .about("Only root and admins may set `sender` and `sent_at`, for imports. The sender must exist.")
+            .description("Only root and admins may set `sender` and `sent_at`, for imports. The sender must exist.")
             .json::<wire::PostBatch>()
-            .answers::<wire::SentBatch>(201)
+            .responds::<wire::SentBatch>(201)
             .errors(&[Code::Invalid])
             .also_in_transactions(),
             send_batch,
@@ -78,24 +78,24 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 pub(super) async fn send(call: Call) -> Result<Response, Problem> {
-    let outgoing = Outgoing::one(call.json::<BatchPost>()?)?;
+    let outgoing = MessagesToSend::one(call.json::<BatchPost>()?)?;
     send_all(&call, outgoing).await
 }
 
 pub(super) async fn send_batch(call: Call) -> Result<Response, Problem> {
-    let outgoing = Outgoing::batch(call.json()?)?;
+    let outgoing = MessagesToSend::batch(call.json()?)?;
     send_all(&call, outgoing).await
 }
 
-async fn send_all(call: &Call, outgoing: Outgoing) -> Result<Response, Problem> {
+async fn send_all(call: &Call, outgoing: MessagesToSend) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let room = call.name("room")?;
     let committed = call.write(intent, outgoing.into_command(room)?).await?;
-    let response = match &committed.done {
-        SendAnswer::One(sent) => reply::json(StatusCode::CREATED, &sending::sent(sent))?
+    let response = match &committed.result {
+        SendResponse::One(sent) => reply::json(StatusCode::CREATED, &sending::render_sent(sent))?
             .with_etag(sent.rev.0)
             .with_location(&call.location_of(&sent.seq.to_string())),
-        SendAnswer::Batch(sent) => reply::json(StatusCode::CREATED, &sending::sent_batch(sent))?,
+        SendResponse::Batch(sent) => reply::json(StatusCode::CREATED, &sending::render_sent_batch(sent))?,
     };
     Ok(response.with_commit(&committed))
 }
@@ -106,7 +106,7 @@ pub(super) async fn page(call: Call) -> Result<Response, Problem> {
     let from = page_start(&params)?;
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
-    let mut page = PageBody::new(&call.app.kept, extras(&params)?);
+    let mut page = PageBody::new(&call.app.message_cache, extras(&params)?);
     let asked = GetPage {
         room,
         from,
@@ -118,9 +118,12 @@ pub(super) async fn page(call: Call) -> Result<Response, Problem> {
 }
 
 /// The allowed values of the `with` parameter.
-const EXTRAS: [(&str, Extra); 2] = [("reactions", reactions::field), ("replies", threads::field)];
+const EXTRAS: [(&str, ExtraField); 2] = [
+    ("reactions", reactions::append_field),
+    ("replies", threads::append_fields),
+];
 
-fn extras(params: &Params) -> Result<Vec<Extra>, Problem> {
+fn extras(params: &Params) -> Result<Vec<ExtraField>, Problem> {
     let mut extras = Vec::new();
     for name in params.get("with").into_iter().flat_map(|names| names.split(',')) {
         // Allow each value only once, to bound the cost of a page.
@@ -158,7 +161,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let message = read.answer;
     let rev = message.rev.0;
     let response = if headers::has_revision(&call.parts.headers, rev) {
-        reply::unchanged()
+        reply::not_modified()
     } else {
         reply::message(&message.borrowed())
     };

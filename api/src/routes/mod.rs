@@ -54,7 +54,7 @@ use crate::operation::Operation;
 use crate::params::Params;
 use crate::problem::{Kind, Problem};
 use crate::replica::SharedReplica;
-use crate::reply::With;
+use crate::reply::ResponseExt;
 use crate::request::Call;
 use crate::{cors, front, percent, step};
 
@@ -161,7 +161,7 @@ impl Table {
             ..operation
         });
         let method = MethodFilter::try_from(operation.method.clone()).expect("operations use standard HTTP methods");
-        if operation.is_step {
+        if operation.allowed_in_transactions {
             self.steps
                 .push(step::Route::new(Arc::clone(&operation), handler.clone()));
         }
@@ -183,7 +183,7 @@ impl Table {
                 format!("the method {} is not allowed for this path", call.parts.method),
             ))
         };
-        let fallback = |label| Arc::new(Operation::none(label));
+        let fallback = |label| Arc::new(Operation::unmatched(label));
         self.description.set(self.operations);
         let router = self
             .router
@@ -208,7 +208,7 @@ where
 {
     let app = Arc::clone(app);
     move |request| {
-        Box::pin(front::enter(
+        Box::pin(front::handle(
             Arc::clone(&app),
             Arc::clone(&operation),
             handler.clone(),
@@ -218,7 +218,7 @@ where
 }
 
 /// Parses the `cursor` and `limit` parameters of a list request.
-fn page_of(params: &Params, list: List) -> Result<(Option<String>, u32), Problem> {
+fn page_params(params: &Params, list: List) -> Result<(Option<String>, u32), Problem> {
     let limit = params.limit()?;
     let after = params
         .get("cursor")

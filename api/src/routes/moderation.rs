@@ -8,16 +8,16 @@ use quorate_state_machine::invitations::Invited;
 use quorate_state_machine::purges::{Redactions, Sender};
 use quorate_state_machine::reports::Report;
 use quorate_state_machine::{
-    BanUser, CloseReport, Code, Invitation, Invite, ListBans, ListInvitations, ListInvited, ListRedactions,
-    ListReports, Listed, NewBan, RedactAllOf, ReportMessage, Revision, Seq, UserId, fields,
+    BanUser, CloseReport, Code, Invitation, Invite, ListBans, ListInvitations, ListInvited, ListPage, ListRedactions,
+    ListReports, NewBan, RedactAllOf, ReportMessage, Revision, Seq, UserId, fields,
 };
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::Object;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::time::{format_ms, parse_ms};
 use crate::{checks, message, shown};
@@ -33,7 +33,9 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Moderation")
         .add(
             Operation::put(INVITATION, "invite", "Invite a user to a room")
-                .about("For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.")
+                .description(
+                    "For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.",
+                )
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
@@ -47,18 +49,22 @@ pub(super) fn routes(table: Table) -> Table {
             uninvite,
         )
         .add(
-            Operation::read("/v1/rooms/{room}/invitations", "listInvited", "List who is invited to a room")
-                .answers::<wire::InvitedList>(200),
+            Operation::read(
+                "/v1/rooms/{room}/invitations",
+                "listInvited",
+                "List who is invited to a room",
+            )
+            .responds::<wire::InvitedList>(200),
             invited,
         )
         .add(
             Operation::read("/v1/me/invitations", "listInvitations", "List the caller's invitations")
-                .answers::<wire::InvitationList>(200),
+                .responds::<wire::InvitationList>(200),
             invitations,
         )
         .add(
             Operation::put(BAN, "ban", "Ban a user from a room")
-                .about(
+                .description(
                     "Owners and moderators may ban non-members and ordinary members. A banned user can neither read \
                      nor write in the room, even if it is public.",
                 )
@@ -82,7 +88,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::post(REDACTIONS, "redactAllOf", "Redact all messages of one sender in a room")
-                .about("Runs in the background and survives a failover. `listRedactions` shows the progress.")
+                .description("Runs in the background and survives a failover. `listRedactions` shows the progress.")
                 .json::<wire::NewRedactions>()
                 .accepted()
                 .errors(&[Code::Conflict, Code::Invalid])
@@ -91,7 +97,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read(REDACTIONS, "listRedactions", "Show the progress of bulk redactions")
-                .answers::<wire::RedactionsList>(200),
+                .responds::<wire::RedactionsList>(200),
             redactions,
         )
         .add(
@@ -103,12 +109,12 @@ pub(super) fn routes(table: Table) -> Table {
             .json::<wire::NewReport>()
             .accepted()
             .errors(&[Code::Conflict])
-                .also_in_transactions(),
+            .also_in_transactions(),
             report,
         )
         .add(
             Operation::read("/v1/reports", "listReports", "List the open reports")
-                .about("Oldest first. For admins.")
+                .description("Oldest first. For admins.")
                 .list::<wire::ReportList>()
                 .errors(&[Code::Forbidden]),
             reports,
@@ -157,12 +163,12 @@ pub(super) async fn invitations(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, ListInvitations).await?;
     let list = wire::InvitationList {
-        invitations: read.answer.into_iter().map(shown_invitation).collect(),
+        invitations: read.answer.into_iter().map(render_invitation).collect(),
     };
     Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
 }
 
-pub(super) fn shown_invitation(invitation: Invitation) -> wire::Invitation {
+pub(super) fn render_invitation(invitation: Invitation) -> wire::Invitation {
     wire::Invitation {
         room: invitation.room,
         kind: shown::kind(invitation.kind),
@@ -199,12 +205,12 @@ async fn set_ban(call: Call, ban: Option<NewBan>) -> Result<Response, Problem> {
 
 pub(super) async fn bans(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, BANS)?;
+    let (after, limit) = page_params(&params, BANS)?;
     let after = after.map(|id| cursor::number(&id).map(UserId)).transpose()?;
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
     let read = call.read(intent, ListBans { room, after, limit }).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let shown = |ban: Ban| wire::Ban {
         user: ban.user,
         by: ban.by,
@@ -270,11 +276,11 @@ pub(super) async fn report(call: Call) -> Result<Response, Problem> {
 
 pub(super) async fn reports(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, REPORTS)?;
+    let (after, limit) = page_params(&params, REPORTS)?;
     let after = after.map(|rev| cursor::number(&rev).map(Revision)).transpose()?;
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListReports { after, limit }).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let shown = |report: Report| {
         Object::default()
             .field("report", &report.report.0)

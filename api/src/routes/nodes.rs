@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::audit::{About, Deed};
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
 
 use super::Table;
 use crate::operation::Operation;
@@ -17,10 +17,10 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Cluster")
         .add(
             Operation::post("/v1/cluster/nodes", "addNode", "Start adding or replacing a node")
-                .about("`GET /v1/cluster` shows the progress.")
+                .description("`GET /v1/cluster` shows the progress.")
                 .json::<wire::NewNode>()
                 .admin()
-                .answers::<wire::Change>(202),
+                .responds::<wire::Change>(202),
             add,
         )
         .add(
@@ -37,19 +37,19 @@ pub(super) async fn add(call: Call) -> Result<Response, Problem> {
     let node: wire::NewNode = call.json()?;
     checks::new_node(&node)?;
     let intent = call.admin_intent(&call.params()?)?;
-    let mut about = vec![About::Node(node.id)];
-    about.extend(node.replaces.map(About::Replaces));
+    let mut about = vec![AuditDetail::Node(node.id)];
+    about.extend(node.replaces.map(AuditDetail::Replaces));
     let asked = call.app.replica.add_node(new_node(node), intent.deadline);
     let change = call
-        .change_cluster(&intent, None, (Deed::AddNode, about), asked)
+        .change_cluster(&intent, None, (AuditAction::AddNode, about), asked)
         .await?;
-    reply::json(StatusCode::ACCEPTED, &super::cluster::shown_change(change))
+    reply::json(StatusCode::ACCEPTED, &super::cluster::render_change(change))
 }
 
 pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
     let intent = call.admin_intent(&call.params()?)?;
     let id = call.node("id")?;
-    let told = (Deed::RemoveNode, vec![About::Node(id)]);
+    let told = (AuditAction::RemoveNode, vec![AuditDetail::Node(id)]);
     let asked = call.app.replica.remove_node(id, intent.deadline);
     call.change_cluster(&intent, Some(id), told, asked).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT))

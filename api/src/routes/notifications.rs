@@ -4,7 +4,8 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire::{self, DeviceKind, NotificationLevel};
 use quorate_state_machine::push::{
-    Device, GetNotifications, ListDevices, Notify, PutDevice, PutNotifications, Target, URL_BYTES_MAX, Wishes,
+    Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, Target,
+    URL_BYTES_MAX,
 };
 use quorate_state_machine::{Code, GetPosition};
 
@@ -13,9 +14,9 @@ use crate::json::bodies;
 use crate::json::free::LastWins;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::push::{Trouble, quiet, web_push};
+use crate::push::{PushError, quiet, web_push};
 use crate::replica::ReplicaError;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::{headers, time};
 
@@ -26,19 +27,23 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Notifications")
         .add(
-            Operation::read("/v1/push/key", "getPushKey", "Read the public key for Web Push subscriptions")
-                .errors(&[Code::Conflict])
-                .answers::<wire::PushKey>(200),
+            Operation::read(
+                "/v1/push/key",
+                "getPushKey",
+                "Read the public key for Web Push subscriptions",
+            )
+            .errors(&[Code::Conflict])
+            .responds::<wire::PushKey>(200),
             key,
         )
         .add(
             Operation::read("/v1/me/devices", "listDevices", "List the caller's push devices")
-                .answers::<wire::DeviceList>(200),
+                .responds::<wire::DeviceList>(200),
             list,
         )
         .add(
             Operation::put(PUSH, "putDevice", "Register a device for notifications")
-                .about(
+                .description(
                     "Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session \
                      that registered it ends.",
                 )
@@ -79,9 +84,9 @@ async fn key(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, GetPosition).await?;
     let public_key = match tokio::time::timeout_at(deadline.into(), web_push::vapid(&call.app)).await {
         Ok(Ok(vapid)) => vapid.public_key.clone(),
-        Ok(Err(Trouble::Refused(rejection))) => return Err(Problem::refused(rejection)),
-        Ok(Err(error @ Trouble::Key)) => return Err(Problem::internal(error.to_string(), false)),
-        Ok(Err(Trouble::Replica(_))) | Err(_) => {
+        Ok(Err(PushError::Refused(rejection))) => return Err(Problem::refused(rejection)),
+        Ok(Err(error @ PushError::Key)) => return Err(Problem::internal(error.to_string(), false)),
+        Ok(Err(PushError::Replica(_))) | Err(_) => {
             let error = ReplicaError::NotReady("the key for web push is not stored yet".to_owned());
             return Err(Problem::from_replica(error, true, call.path_and_query()));
         }
@@ -134,14 +139,14 @@ async fn settings(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, GetNotifications).await?;
     let (wishes, rev) = read.answer;
     let mut settings = wire::NotificationSettings::default();
-    settings.quiet_hours = wishes.quiet_hours.map(quiet::shown);
+    settings.quiet_hours = wishes.quiet_hours.map(quiet::render);
     settings.level = match wishes.level {
-        Notify::All => NotificationLevel::All,
-        Notify::Mentions => NotificationLevel::Mentions,
-        Notify::Nothing => NotificationLevel::Nothing,
+        NotifyLevel::All => NotificationLevel::All,
+        NotifyLevel::Mentions => NotificationLevel::Mentions,
+        NotifyLevel::Nothing => NotificationLevel::Nothing,
     };
     let response = match headers::has_revision(&call.parts.headers, rev.0) {
-        true => reply::unchanged(),
+        true => reply::not_modified(),
         false => reply::json(StatusCode::OK, &settings)?,
     };
     Ok(response.with_etag(rev.0).with_position(read.position))
@@ -149,11 +154,11 @@ async fn settings(call: Call) -> Result<Response, Problem> {
 
 async fn put_settings(call: Call) -> Result<Response, Problem> {
     let settings: bodies::NotificationSettings = call.json()?;
-    let wishes = Wishes {
+    let wishes = PushSettings {
         level: match settings.level {
-            NotificationLevel::All => Notify::All,
-            NotificationLevel::Mentions => Notify::Mentions,
-            NotificationLevel::Nothing => Notify::Nothing,
+            NotificationLevel::All => NotifyLevel::All,
+            NotificationLevel::Mentions => NotifyLevel::Mentions,
+            NotificationLevel::Nothing => NotifyLevel::Nothing,
         },
         quiet_hours: settings.quiet_hours.map(|hours| quiet::parse(hours.0)).transpose()?,
     };

@@ -8,7 +8,7 @@ use http::header::{self, HeaderValue};
 use super::Table;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 /// The HTML of the page. The page talks to the node that served it, and switches to another node if that one fails.

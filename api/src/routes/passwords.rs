@@ -5,14 +5,14 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{About, Deed};
-use quorate_state_machine::{AllowPassword, Code, MaySetPassword, OpenSession, SetPassword, fields};
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::{AllowPassword, CheckPasswordToken, Code, OpenSession, SetPassword, fields};
 use unicode_normalization::UnicodeNormalization;
 
 use super::Table;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, SignIn};
 use crate::{checks, sign_in, time, token};
 
@@ -28,10 +28,10 @@ pub(super) fn routes(table: Table) -> Table {
                 "openSession",
                 "Sign a user in without a password",
             )
-            .about("For admins and root. Meant for an app's back end that authenticates its users itself.")
-            .without_key()
+            .description("For admins and root. Meant for an app's back end that authenticates its users itself.")
+            .without_idempotency_key()
             .optional_json::<wire::OpenSession>()
-            .answers::<wire::Session>(201)
+            .responds::<wire::Session>(201)
             .errors(&[Code::Forbidden, Code::Conflict]),
             open,
         )
@@ -41,11 +41,13 @@ pub(super) fn routes(table: Table) -> Table {
                 "allowPassword",
                 "Create a password reset token",
             )
-            .about("For admins and root. The token works once. It expires after a day, or when a new one is made.")
-            .without_key()
-            .answers::<wire::PasswordToken>(201)
+            .description(
+                "For admins and root. The token works once. It expires after a day, or when a new one is made.",
+            )
+            .without_idempotency_key()
+            .responds::<wire::PasswordToken>(201)
             .errors(&[Code::Forbidden, Code::Conflict]),
-            allow,
+            create_reset_token,
         )
         .add(
             Operation::put(
@@ -53,8 +55,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "setPassword",
                 "Set a new password with a reset token",
             )
-            .about("Needs no sign-in. Ends all sessions of the user.")
-            .without_key()
+            .description("Needs no sign-in. Ends all sessions of the user.")
+            .without_idempotency_key()
             .json::<wire::NewPassword>()
             .errors(&[Code::Conflict])
             .no_content(),
@@ -77,17 +79,17 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         ttl_ms,
     };
     let committed = call.write(intent, command).await?;
-    let SessionCreated { user, expires_at_ms } = &committed.done;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
     let session = wire::Session {
         session: Some(committed.position.revision.0),
         token,
         expires_at: time::format_ms(*expires_at_ms),
         user: user.clone(),
     };
-    Ok(secret(&session)?.with_commit(&committed))
+    Ok(secret_response(&session)?.with_commit(&committed))
 }
 
-pub(super) async fn allow(call: Call) -> Result<Response, Problem> {
+pub(super) async fn create_reset_token(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?.without_key();
     let token = token::for_password();
     let command = AllowPassword {
@@ -96,13 +98,13 @@ pub(super) async fn allow(call: Call) -> Result<Response, Problem> {
         ttl_ms: PASSWORD_TOKEN_TTL_MS,
     };
     let committed = call.write(intent, command).await?;
-    let SessionCreated { user, expires_at_ms } = &committed.done;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
     let given = wire::PasswordToken {
         user: user.clone(),
         token,
         expires_at: time::format_ms(*expires_at_ms),
     };
-    Ok(secret(&given)?.with_commit(&committed))
+    Ok(secret_response(&given)?.with_commit(&committed))
 }
 
 pub(super) async fn set(call: Call) -> Result<Response, Problem> {
@@ -112,13 +114,13 @@ pub(super) async fn set(call: Call) -> Result<Response, Problem> {
     checks::password(&password)?;
     let SignIn { intent, read } = call.admit_sign_in(sign_in).await?;
     let refused = |problem: &Problem| {
-        let told = (Deed::SetPassword, vec![About::User(user.clone())]);
+        let told = (AuditAction::SetPassword, vec![AuditDetail::User(user.clone())]);
         call.note_refused(None, told, problem);
     };
     let from = call.app.sign_ins.check(&call.parts, &user).inspect_err(refused)?;
 
     let token = token::hash(&token);
-    let asked = MaySetPassword {
+    let asked = CheckPasswordToken {
         user: user.clone(),
         token,
     };
@@ -138,6 +140,6 @@ pub(super) async fn set(call: Call) -> Result<Response, Problem> {
 }
 
 /// Builds a 201 response that contains a secret and therefore must not be cached.
-pub(super) fn secret<T: serde::Serialize>(answer: &T) -> Result<Response, Problem> {
+pub(super) fn secret_response<T: serde::Serialize>(answer: &T) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::CREATED, answer)?.with(header::CACHE_CONTROL, HeaderValue::from_static("no-store")))
 }

@@ -9,7 +9,7 @@ use quorate_state_machine::{BlockUser, Code, ListBlocked, MuteRoom, OpenDirect};
 use super::Table;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::shown;
 use crate::time::format_ms;
@@ -20,7 +20,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("People")
         .add(
             Operation::put("/v1/direct/{user}", "openDirect", "Open the direct room with a user")
-                .about("Creates the room and returns 201 if it does not exist yet.")
+                .description("Creates the room and returns 201 if it does not exist yet.")
                 .entity::<wire::Room>()
                 .created::<wire::Room>()
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
@@ -29,7 +29,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(BLOCKED, "block", "Block a user")
-                .about("A blocked user cannot send the caller direct messages, invitations or mentions.")
+                .description("A blocked user cannot send the caller direct messages, invitations or mentions.")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
@@ -43,8 +43,12 @@ pub(super) fn routes(table: Table) -> Table {
             unblock,
         )
         .add(
-            Operation::read("/v1/me/blocked", "listBlocked", "List the users that the caller has blocked")
-                .answers::<wire::BlockedList>(200),
+            Operation::read(
+                "/v1/me/blocked",
+                "listBlocked",
+                "List the users that the caller has blocked",
+            )
+            .responds::<wire::BlockedList>(200),
             blocked,
         )
         .add(
@@ -65,7 +69,7 @@ pub(super) async fn direct(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let user = call.name("user")?;
     let committed = call.write(intent, OpenDirect { user }).await?;
-    let DirectRoom { room, created } = committed.done.clone();
+    let DirectRoom { room, created } = committed.result.clone();
     let rev = room.rev.0;
     let response = match created {
         true => {

@@ -10,7 +10,7 @@ use crate::json::Object;
 use crate::message;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::time::format_ms;
 
@@ -24,13 +24,13 @@ pub(super) fn routes(table: Table) -> Table {
                 "listPins",
                 "Read the pinned messages of a room",
             )
-            .about("At most 100, the oldest message first.")
-            .answers::<wire::PinList>(200),
+            .description("At most 100, the oldest message first.")
+            .responds::<wire::PinList>(200),
             list,
         )
         .add(
             Operation::put(ONE, "pinMessage", "Pin a message")
-                .about("For the room's owners and moderators. Redacting a message also unpins it.")
+                .description("For the room's owners and moderators. Redacting a message also unpins it.")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::members::{MayType, Typist};
+use quorate_state_machine::members::{CheckTyping, Typist};
 use quorate_state_machine::{Code, FindUsers, User, UserId, WhoAmI, fields};
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use crate::checks;
 use crate::operation::{Operation, Parameter};
 use crate::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 pub(super) const PRESENCE: Parameter = Parameter::repeated(
@@ -29,19 +29,19 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Presence")
         .add(
-            Operation::passing(
+            Operation::ephemeral(
                 "/v1/rooms/{room}/typing",
                 "putTyping",
                 "Tell the room that the caller is typing",
             )
-            .about("Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.")
+            .description("Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.")
             .json::<wire::Typing>()
             .no_content(),
             typing,
         )
         .add(
-            Operation::passing("/v1/presence", "putPresence", "Set the caller's presence")
-                .about(
+            Operation::ephemeral("/v1/presence", "putPresence", "Set the caller's presence")
+                .description(
                     "A user with an open feed is online automatically. The state set here expires after the user's \
                      last feed closes.",
                 )
@@ -53,23 +53,23 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::read("/v1/presence", "getPresence", "Show the presence of users")
                 .query(&[NAME])
-                .answers::<wire::PresenceList>(200),
+                .responds::<wire::PresenceList>(200),
             get,
         )
 }
 
 pub(super) async fn typing(call: Call) -> Result<Response, Problem> {
     let wire::Typing { typing } = call.json()?;
-    let intent = call.passing_intent()?;
+    let intent = call.ephemeral_intent()?;
     let room = call.name("room")?;
-    let read = call.read(intent, MayType { room: room.clone() }).await?;
+    let read = call.read(intent, CheckTyping { room: room.clone() }).await?;
     let Typist {
         room: id,
         user,
         members,
     } = read.answer;
     if members <= TYPING_MEMBERS_MAX {
-        call.app.say_typing((id, room), user, typing);
+        call.app.announce_typing((id, room), user, typing);
     }
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(read.position))
 }
@@ -77,14 +77,14 @@ pub(super) async fn typing(call: Call) -> Result<Response, Problem> {
 pub(super) async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewPresence { state, status, .. } = call.json()?;
     checks::optional(status.as_deref(), fields::display_name)?;
-    let read = call.read(call.passing_intent()?, WhoAmI).await?;
+    let read = call.read(call.ephemeral_intent()?, WhoAmI).await?;
     if read.answer.id == UserId::ROOT {
         return Err(Problem::refused(quorate_state_machine::Rejection::new(
             Code::Forbidden,
             "root has no presence: use a user's token or X-Quorate-User",
         )));
     }
-    call.app.say_here(read.answer.id, Some((state, status)));
+    call.app.announce_presence(read.answer.id, Some((state, status)));
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(read.position))
 }
 
@@ -95,7 +95,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let (ids, names) = (Vec::new(), names);
     let read = call.read(intent, FindUsers { names, ids }).await?;
     let shown = |user: User| {
-        let (state, status) = call.app.presence.of(user.id);
+        let (state, status) = call.app.presence.get(user.id);
         wire::Presence {
             user: user.user,
             state,

@@ -6,11 +6,11 @@ use quorate_client::wire;
 use quorate_state_machine::reactions::{check_key, on_page};
 use quorate_state_machine::{Code, Fatal, ListReactions, React, Reaction, Reactor, Seq, StoredPage, UserId};
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 const LIST: List = List('a');
@@ -28,7 +28,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(ONE, "react", "React to a message")
-                .about(
+                .description(
                     "A message can have 100 different reactions. Repeating a reaction gives the same response.",
                 )
                 .segment::<wire::ReactionKey>("key", KEY)
@@ -66,7 +66,7 @@ async fn set(call: Call, there: bool) -> Result<Response, Problem> {
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let after = after.map(|id| cursor::number(&id).map(UserId)).transpose()?;
     let intent = call.read_intent(&params)?;
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
@@ -80,7 +80,7 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let users = read.answer.users;
     let reactor = |Reactor { user, keys }| wire::Reactor { user, keys };
     let list = wire::ReactionList {
-        reactions: read.answer.reactions.into_iter().map(shown).collect(),
+        reactions: read.answer.reactions.into_iter().map(render).collect(),
         users: users.items.into_iter().map(reactor).collect(),
         next_cursor: users.next.map(|UserId(last)| cursor::encode(LIST, &last.to_string())),
     };
@@ -88,13 +88,13 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
 }
 
-fn shown(Reaction { key, count, mine }: Reaction) -> wire::Reaction {
+fn render(Reaction { key, count, mine }: Reaction) -> wire::Reaction {
     wire::Reaction { key, count, mine }
 }
 
 /// Appends the `reactions` field to a message's JSON, for pages requested `with=reactions`.
-pub(super) fn field(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
-    let reactions: Vec<_> = on_page(page, seq)?.into_iter().map(shown).collect();
+pub(super) fn append_field(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
+    let reactions: Vec<_> = on_page(page, seq)?.into_iter().map(render).collect();
     out.extend_from_slice(b",\"reactions\":");
     serde_json::to_writer(out, &reactions).expect("writing strings and numbers to memory cannot fail");
     Ok(())

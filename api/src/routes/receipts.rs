@@ -3,15 +3,15 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::receipts::{AllUnread, MemberReading, MessageStatus, check};
-use quorate_state_machine::{Code, GetStatus, GetUnread, ListReceipts, Listed, PutReceipts, Receipt, Seq};
+use quorate_state_machine::receipts::{MemberReceipts, MessageStatus, UnreadTotals, check};
+use quorate_state_machine::{Code, GetStatus, GetUnread, ListPage, ListReceipts, PutReceipts, Receipt, Seq};
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::bodies;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 const LIST: List = List('q');
@@ -22,7 +22,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Receipts")
         .add(
             Operation::put(OF_ROOM, "putReceipt", "Set how far the caller has read a room")
-                .about(
+                .description(
                     "`read` and `delivered` are seqs and never decrease. Sending a message also advances them. The \
                      response may take up to a second, because the receipts of several users are written together.",
                 )
@@ -37,11 +37,15 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            Operation::put("/v1/receipts", "putReceipts", "Set how far the caller has read several rooms")
-                .about("Up to 500 rooms per request. Rooms that the caller is not a member of are skipped.")
-                .json::<wire::Receipts>()
-                .errors(&[Code::Invalid])
-                .no_content(),
+            Operation::put(
+                "/v1/receipts",
+                "putReceipts",
+                "Set how far the caller has read several rooms",
+            )
+            .description("Up to 500 rooms per request. Rooms that the caller is not a member of are skipped.")
+            .json::<wire::Receipts>()
+            .errors(&[Code::Invalid])
+            .no_content(),
             put,
         )
         .add(
@@ -50,13 +54,13 @@ pub(super) fn routes(table: Table) -> Table {
                 "getMessageStatus",
                 "Show how many members have received and read a message",
             )
-            .answers::<wire::MessageStatus>(200),
+            .responds::<wire::MessageStatus>(200),
             status,
         )
         .add(
             Operation::read("/v1/unread", "getUnread", "Count the caller's unread messages")
-                .about("The total over all rooms, for example for the badge on an app icon.")
-                .answers::<wire::AllUnread>(200)
+                .description("The total over all rooms, for example for the badge on an app icon.")
+                .responds::<wire::AllUnread>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             unread,
         )
@@ -93,19 +97,19 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
 async fn commit(call: &Call, receipts: PutReceipts) -> Result<Response, Problem> {
     check(&receipts.rooms).map_err(Problem::refused)?;
     let intent = call.write_intent()?;
-    call.waiting().await?;
+    call.begin_long_poll().await?;
     let committed = call.write(intent, receipts).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
     let read = call.read(intent, ListReceipts { room, after, limit }).await?;
-    let Listed { items, next } = read.answer;
-    let shown = |MemberReading { user, delivered, read }| wire::MemberReceipt {
+    let ListPage { items, next } = read.answer;
+    let shown = |MemberReceipts { user, delivered, read }| wire::MemberReceipt {
         user,
         delivered: delivered.0,
         read: read.0,
@@ -145,7 +149,7 @@ pub(super) async fn status(call: Call) -> Result<Response, Problem> {
 pub(super) async fn unread(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, GetUnread).await?;
-    let AllUnread {
+    let UnreadTotals {
         rooms,
         unread,
         mentions,

@@ -5,21 +5,21 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_client::wire::schema::{Name, RecordKey};
 use quorate_state_machine::records::{self, KEY_BYTES_MAX};
-use quorate_state_machine::{Ask, Code, DeleteRecord, GetRecord, ListRecords, Listed, PutRecord, Record};
+use quorate_state_machine::{Code, DeleteRecord, GetRecord, ListPage, ListRecords, PutRecord, Record, TypedQuery};
 use serde_json::json;
 
 use super::{Table, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::{Object, bodies};
-use crate::operation::{CURSOR, Need, Operation, Parameter};
+use crate::operation::{CURSOR, Occurrence, Operation, Parameter};
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::{checks, headers};
 
 const LIST: List = List('k');
 const PREFIX: Parameter = Parameter {
-    need: Need::MayBeEmpty,
+    occurrence: Occurrence::MayBeEmpty,
     ..Parameter::optional(
         "prefix",
         || json!({"type": "string", "maxLength": KEY_BYTES_MAX}),
@@ -39,7 +39,9 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Records")
         .add(
             in_collection(Operation::put(ONE, "putRecord", "Create or replace a record"))
-                .about("For admins and services. Every write gets a new revision, even if the value is unchanged.")
+                .description(
+                    "For admins and services. Every write gets a new revision, even if the value is unchanged.",
+                )
                 .json::<wire::PutRecord>()
                 .entity::<wire::Record>()
                 .errors(&[Code::Conflict])
@@ -63,7 +65,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "listRecords",
                 "List a collection",
             ))
-            .about("Sorted by key. Each page is read from one consistent state.")
+            .description("Sorted by key. Each page is read from one consistent state.")
             .query(&[PREFIX])
             .list::<wire::RecordList>(),
             list,
@@ -88,9 +90,9 @@ async fn put(call: Call) -> Result<Response, Problem> {
         ttl_ms,
     };
     let committed = call.write_checked(intent, command).await?;
-    let record = shown(committed.done.clone(), call.app.replica.status().elapsed_ms);
+    let record = render(committed.result.clone(), call.app.replica.status().elapsed_ms);
     Ok(reply::object(StatusCode::OK, record)
-        .with_etag(committed.done.rev.0)
+        .with_etag(committed.result.rev.0)
         .with_commit(&committed))
 }
 
@@ -101,8 +103,11 @@ async fn get(call: Call) -> Result<Response, Problem> {
     let rev = read.answer.rev.0;
     // Never respond with 304 for a record with a ttl, because `expires_in_ms` changes under the same revision.
     let response = match read.answer.ttl.is_none() && headers::has_revision(&call.parts.headers, rev) {
-        true => reply::unchanged(),
-        false => reply::object(StatusCode::OK, shown(read.answer, call.app.replica.status().elapsed_ms)),
+        true => reply::not_modified(),
+        false => reply::object(
+            StatusCode::OK,
+            render(read.answer, call.app.replica.status().elapsed_ms),
+        ),
     };
     Ok(response.with_etag(rev).with_position(read.position))
 }
@@ -125,22 +130,22 @@ async fn list(call: Call) -> Result<Response, Problem> {
     };
     asked.check().map_err(Problem::refused)?;
     let read = call.read(call.read_intent(&params)?, asked).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let now_ms = call.app.replica.status().elapsed_ms;
     let next_cursor = next.map(|last| cursor::encode(LIST, &last));
     let list = Object::default()
-        .list("records", items.into_iter().map(|record| shown(record, now_ms)))
+        .list("records", items.into_iter().map(|record| render(record, now_ms)))
         .optional("next_cursor", next_cursor.as_ref());
     let response = reply::object(StatusCode::OK, list).with_position(read.position);
     Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 /// Renders a record as the JSON of a [`wire::Record`].
-fn shown(record: Record, now_ms: u64) -> Object {
+fn render(record: Record, now_ms: u64) -> Object {
     Object::default()
         .field("collection", &record.collection)
         .field("key", &record.key)
-        .written("value", record.value.as_bytes())
+        .encoded("value", record.value.as_bytes())
         .field("rev", &record.rev.0)
         .optional("expires_in_ms", record.ttl.map(|ttl| ttl.left_ms(now_ms)))
 }

@@ -6,21 +6,22 @@ use quorate_client::wire;
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::Patch;
 use quorate_state_machine::{
-    Code, CreateRoom, DeleteRoom, FindRooms, GetRoom, Join, ListRooms, Listed, RoomKind, UpdateRoom, fields, retention,
+    Code, CreateRoom, DeleteRoom, FindRooms, GetRoom, Join, ListPage, ListRooms, RoomKind, UpdateRoom, fields,
+    retention,
 };
 use serde_json::json;
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::{Object, RetentionPatch, RoomPatch, bodies, patch as field};
 use crate::operation::{Operation, Parameter};
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::{checks, headers, shown};
 
 const LIST: List = List('r');
-const EVERY: Parameter = Parameter::optional(
+const ALL_ROOMS: Parameter = Parameter::optional(
     "all",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
     "If `true`, list all rooms, not only the caller's. For admins.",
@@ -31,7 +32,7 @@ const PUBLIC: Parameter = Parameter::optional(
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
     "If `true`, list the rooms that anybody may join.",
 );
-const WORDS: Parameter = Parameter::optional(
+const SEARCH_TEXT: Parameter = Parameter::optional(
     "q",
     || json!({"type": "string", "maxLength": 256}),
     "With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`.",
@@ -44,7 +45,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Rooms")
         .add(
             Operation::post(ALL, "createRoom", "Create a room")
-                .about("The creator becomes the owner, except for root, which is never a member of a room.")
+                .description("The creator becomes the owner, except for root, which is never a member of a room.")
                 .json::<wire::NewRoom>()
                 .created::<wire::Room>()
                 .errors(&[Code::AlreadyExists, Code::Conflict, Code::Invalid])
@@ -53,9 +54,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read(ALL, "listRooms", "List the caller's rooms")
-                .about("Root gets all rooms.")
+                .description("Root gets all rooms.")
                 .list::<wire::RoomList>()
-                .query(&[EVERY, PUBLIC, WORDS])
+                .query(&[ALL_ROOMS, PUBLIC, SEARCH_TEXT])
                 .errors(&[Code::Forbidden]),
             list,
         )
@@ -91,7 +92,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     checks::name("room", &room)?;
     checks::optional(title.as_deref(), fields::title)?;
     let existing = GetRoom { room: room.clone() };
-    call.new_name(&intent, "room", &room, existing).await?;
+    call.check_new_name(&intent, "room", &room, existing).await?;
 
     let location = call.location_of(&room);
     let command = CreateRoom {
@@ -102,18 +103,20 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         attributes,
     };
     let committed = call.write(intent, command).await?;
-    Ok(reply::object(StatusCode::CREATED, shown::room(committed.done.clone()))
-        .with_etag(committed.done.rev.0)
-        .with_location(&location)
-        .with_commit(&committed))
+    Ok(
+        reply::object(StatusCode::CREATED, shown::room(committed.result.clone()))
+            .with_etag(committed.result.rev.0)
+            .with_location(&location)
+            .with_commit(&committed),
+    )
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
-    let (all, is_public) = (params.flag(EVERY.name)?, params.flag(PUBLIC.name)?);
-    let wanted = params.get(WORDS.name).unwrap_or_default().to_owned();
+    let (all, is_public) = (params.flag(ALL_ROOMS.name)?, params.flag(PUBLIC.name)?);
+    let wanted = params.get(SEARCH_TEXT.name).unwrap_or_default().to_owned();
     if !is_public && !wanted.is_empty() || is_public && all {
         return Err(Problem::bad_request(
             "q requires public=true, and all=true cannot be combined with either of them",
@@ -123,7 +126,7 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
         true => call.read(intent, FindRooms { wanted, after, limit }).await?,
         false => call.read(intent, ListRooms { all, after, limit }).await?,
     };
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|last| cursor::encode(LIST, &last));
     let list = Object::default()
         .list("rooms", items.into_iter().map(shown::room))
@@ -139,7 +142,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, GetRoom { room }).await?;
     let rev = read.answer.rev.0;
     let response = if headers::has_revision(&call.parts.headers, rev) {
-        reply::unchanged()
+        reply::not_modified()
     } else {
         reply::object(StatusCode::OK, shown::room(read.answer))
     };
@@ -153,7 +156,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         join,
         retention,
     } = call.json()?;
-    let retention = field(retention.map(|retention| retention.map(kept)));
+    let retention = field(retention.map(|retention| retention.map(retention_patch)));
     if let Patch::Set(retention) = &retention {
         retention::check(retention).map_err(Problem::refused)?;
     }
@@ -173,13 +176,13 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
                 room,
                 title: field(title),
                 attributes,
-                join: Since(field(join.map(|join| join.map(who_joins)))),
+                join: Since(field(join.map(|join| join.map(join_policy)))),
                 retention: Since(retention),
             },
         )
         .await?;
-    Ok(reply::object(StatusCode::OK, shown::room(committed.done.clone()))
-        .with_etag(committed.done.rev.0)
+    Ok(reply::object(StatusCode::OK, shown::room(committed.result.clone()))
+        .with_etag(committed.result.rev.0)
         .with_commit(&committed))
 }
 
@@ -190,14 +193,14 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-fn who_joins(join: wire::Join) -> Join {
+fn join_policy(join: wire::Join) -> Join {
     match join {
         wire::Join::Open => Join::Open,
         wire::Join::Invite => Join::Invite,
     }
 }
 
-fn kept(RetentionPatch { age_ms, messages }: RetentionPatch) -> retention::RetentionPatch {
+fn retention_patch(RetentionPatch { age_ms, messages }: RetentionPatch) -> retention::RetentionPatch {
     retention::RetentionPatch {
         age_ms: field(age_ms),
         messages: field(messages),

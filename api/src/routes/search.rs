@@ -4,19 +4,19 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_search::{Order, Part, Rank, Request, Suggested, Wanted};
+use quorate_search::{ExcerptPart, Order, Rank, Request, SearchQuery, Suggestions};
 use quorate_state_machine::search::{GetHits, GetScope, Hit, Hits};
 use quorate_state_machine::{Code, RoomId, Seq};
 use serde_json::{Value, json};
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::Object;
 use crate::operation::{Operation, Parameter};
 use crate::params::Params;
 use crate::problem::{Kind, Problem};
 use crate::replica::Level;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::time::parse_ms;
 use crate::{checks, message};
@@ -25,7 +25,7 @@ const LIST: List = List('s');
 const QUERY_CHARS_MAX: usize = 256;
 /// The number of extra suggestions to request beyond the page size, because some messages may have been changed or
 /// removed since they were indexed.
-const SPARE: usize = 100;
+const EXTRA_SUGGESTIONS: usize = 100;
 
 const PARAMETERS: [Parameter; 6] = [
     Parameter::required(
@@ -59,7 +59,9 @@ fn time() -> Value {
 pub(super) fn routes(table: Table) -> Table {
     table.section("Search").add(
         Operation::read("/v1/search", "search", "Search messages")
-            .about("Searches the caller's rooms, or all rooms for root. Returns 409 on a node with `--search off`.")
+            .description(
+                "Searches the caller's rooms, or all rooms for root. Returns 409 on a node with `--search off`.",
+            )
             .query(&PARAMETERS)
             .errors(&[Code::NotFound, Code::NotAMember, Code::Banned, Code::Conflict])
             .list::<wire::SearchPage>(),
@@ -69,8 +71,8 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn search(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (wanted, order) = (wanted_of(&params)?, order_of(&params)?);
-    let (below, limit) = page_of(&params, LIST)?;
+    let (wanted, order) = (query_of(&params)?, order_of(&params)?);
+    let (below, limit) = page_params(&params, LIST)?;
     let (below, limit) = (below.map(|text| rank_of(&text, order)).transpose()?, limit as usize);
     let sent_at_ms = time_of(&params, "after")?.unwrap_or(0)..time_of(&params, "before")?.unwrap_or(u64::MAX);
     let (room, sender) = (name_of(&params, "room")?, name_of(&params, "sender")?);
@@ -85,10 +87,10 @@ async fn search(call: Call) -> Result<Response, Problem> {
         sent_at_ms,
         order,
         below,
-        limit: limit + SPARE,
+        limit: limit + EXTRA_SUGGESTIONS,
     };
     let suggested = index.suggest(request, scope.position, intent.options.deadline).await;
-    let Suggested { ranks, complete } = suggested.map_err(|busy| Problem::new(Kind::Overloaded, busy.to_string()))?;
+    let Suggestions { ranks, complete } = suggested.map_err(|busy| Problem::new(Kind::Overloaded, busy.to_string()))?;
 
     // A local read is enough, because the first read already waited for a state that is new enough.
     intent.options.level = Level::Local;
@@ -100,28 +102,28 @@ async fn search(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent.clone(), question).await?;
     let Hits { hits, more } = read.answer;
     for hit in hits.iter().filter(|hit| hit.as_admin) {
-        call.note_look_into(intent.caller()?, Some(hit.message.room.clone()));
+        call.audit_read_of(intent.caller()?, Some(hit.message.room.clone()));
     }
 
     // Build the cursor only from a returned message. The rank of any other suggestion could reveal what a redacted
     // message contained.
-    let more = more || ranks.len() == limit + SPARE;
+    let more = more || ranks.len() == limit + EXTRA_SUGGESTIONS;
     let next_cursor = hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place]));
     let complete = complete && !(more && hits.is_empty());
     let page = Object::default()
-        .list("results", hits.into_iter().map(shown))
+        .list("results", hits.into_iter().map(render))
         .field("complete", &complete)
         .optional("next_cursor", next_cursor.as_ref());
     let response = reply::object(StatusCode::OK, page).with_position(read.position);
     Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
-fn wanted_of(params: &Params) -> Result<Wanted, Problem> {
+fn query_of(params: &Params) -> Result<SearchQuery, Problem> {
     let query = params
         .get("q")
         .filter(|query| (1..=QUERY_CHARS_MAX).contains(&query.chars().count()));
     let bad = || Problem::bad_request(format!("q must have 1 to {QUERY_CHARS_MAX} characters"));
-    query.map(Wanted::parse).ok_or_else(bad)
+    query.map(SearchQuery::parse).ok_or_else(bad)
 }
 
 fn order_of(params: &Params) -> Result<Order, Problem> {
@@ -163,8 +165,8 @@ fn rank_of(cursor: &str, order: Order) -> Result<Rank, Problem> {
 }
 
 /// Renders a hit as the JSON of a [`wire::SearchResult`].
-fn shown(hit: Hit<Vec<Part>>) -> Object {
-    let part = |Part { text, is_match }| wire::ExcerptPart { text, is_match };
+fn render(hit: Hit<Vec<ExcerptPart>>) -> Object {
+    let part = |ExcerptPart { text, is_match }| wire::ExcerptPart { text, is_match };
     Object::default()
         .field("room", &hit.message.room)
         .object("message", message::message(hit.message))

@@ -7,21 +7,21 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_client::wire::schema::Name;
 use quorate_state_machine::{
-    Code, DeleteInstance, GetService, Health, Instance, ListServices, Listed, PutInstance, ServiceCount, Topic,
+    Code, DeleteInstance, GetService, Health, Instance, ListPage, ListServices, PutInstance, ServiceCount, Topic,
 };
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::checks;
 use crate::cursor::{self, List};
 use crate::json::{Object, bodies};
 use crate::operation::{Operation, Parameter, WAIT_MS};
 use crate::problem::{Kind, Problem};
 use crate::replica::Level;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
-use crate::watching::{Watch, Woken};
+use crate::watching::{WakeReason, Watch};
 
 const LIST: List = List('e');
 const HEALTHY: Parameter = Parameter::optional(
@@ -51,7 +51,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "putInstance",
                 "Register an instance, or send its heartbeat",
             ))
-            .about("For admins and services. Repeat the request every third of `ttl_ms`.")
+            .description("For admins and services. Repeat the request every third of `ttl_ms`.")
             .json::<wire::PutInstance>()
             .entity::<wire::Instance>()
             .errors(&[Code::Conflict])
@@ -71,9 +71,9 @@ pub(super) fn routes(table: Table) -> Table {
                 "getService",
                 "Find the instances of a service",
             ))
-            .about("An unknown service has no instances. A heartbeat does not count as a change.")
+            .description("An unknown service has no instances. A heartbeat does not count as a change.")
             .query(&[HEALTHY, POSITION, WAIT_MS])
-            .answers::<wire::Service>(200),
+            .responds::<wire::Service>(200),
             get,
         )
         .add(
@@ -101,8 +101,8 @@ async fn put(call: Call) -> Result<Response, Problem> {
         attributes,
     };
     let committed = call.write_checked(intent, command).await?;
-    Ok(reply::object(StatusCode::OK, shown(committed.done.clone()))
-        .with_etag(committed.done.rev.0)
+    Ok(reply::object(StatusCode::OK, render(committed.result.clone()))
+        .with_etag(committed.result.rev.0)
         .with_commit(&committed))
 }
 
@@ -129,7 +129,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
     let mut watch = Watch::new(&call.app, &intent.caller()?, Topic::service(&asked.service));
     let mut read = call.read(intent.clone(), asked.clone()).await?;
     if let Some(seen) = seen.filter(|seen| wait_ms > 0 && read.answer.rev <= seen.revision) {
-        call.waiting().await?;
+        call.begin_long_poll().await?;
         intent.options.level = Level::Local;
         while read.answer.rev <= seen.revision {
             // Free the result while waiting, because it may be large and many requests may be waiting.
@@ -139,26 +139,26 @@ async fn get(call: Call) -> Result<Response, Problem> {
             // This read fails with the right error if the session has ended.
             read = call.read(intent.clone(), asked.clone()).await?;
             match woken {
-                Woken::Hint => {}
-                Woken::Time => break,
-                Woken::End => return Err(Problem::new(Kind::ShuttingDown, "this node is shutting down")),
+                WakeReason::Hint => {}
+                WakeReason::Time => break,
+                WakeReason::End => return Err(Problem::new(Kind::ShuttingDown, "this node is shutting down")),
             }
         }
     }
     let service = Object::default()
         .field("service", &read.answer.service)
         .field("position", &read.position.to_string())
-        .list("instances", read.answer.instances.into_iter().map(shown));
+        .list("instances", read.answer.instances.into_iter().map(render));
     Ok(reply::object(StatusCode::OK, service).with_position(read.position))
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let read = call
         .read(call.read_intent(&params)?, ListServices { after, limit })
         .await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let summary = |count: ServiceCount| wire::ServiceSummary {
         service: count.service,
         instances: count.instances.into(),
@@ -173,7 +173,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
 }
 
 /// Renders an instance as the JSON of a [`wire::Instance`].
-fn shown(instance: Instance) -> Object {
+fn render(instance: Instance) -> Object {
     let health = match instance.health {
         Health::Passing => wire::InstanceHealth::Passing,
         Health::Warning => wire::InstanceHealth::Warning,

@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{About, Deed};
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use quorate_state_machine::{
     Code, CreateSession, EndOneSession, EndSession, GetPasswordHash, ListSessions, Me, Revision, Session, WhoAmI,
@@ -17,7 +17,7 @@ use super::{Table, identities};
 use crate::operation::{Operation, Parameter};
 use crate::params::Params;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, SignIn};
 use crate::{checks, shown, sign_in, time, token};
 
@@ -32,15 +32,15 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Sessions")
         .add(
             Operation::post(sign_in::ROUTE, "signIn", "Sign in")
-                .about(
+                .description(
                     "Takes a password, or a JWT from a configured issuer. The returned token identifies the caller on \
                      every node until the session ends, and is shown only once. Sending a JWT together with a \
                      session token extends that session.",
                 )
-                .without_key()
+                .without_idempotency_key()
                 .json::<wire::SignIn>()
                 .errors(&[Code::AlreadyExists, Code::Conflict])
-                .answers::<wire::Session>(201),
+                .responds::<wire::Session>(201),
             create,
         )
         .add(
@@ -49,16 +49,16 @@ pub(super) fn routes(table: Table) -> Table {
                 "signOut",
                 "End the session that the request is made with",
             )
-            .without_key()
+            .without_idempotency_key()
             .errors(&[Code::NotFound])
             .no_content(),
             delete_current,
         )
         .add(
             Operation::read("/v1/sessions", "listSessions", "List the caller's sessions")
-                .about("Oldest first. Tokens are not included.")
+                .description("Oldest first. Tokens are not included.")
                 .query(&[USER])
-                .answers::<wire::SessionList>(200)
+                .responds::<wire::SessionList>(200)
                 .errors(&[Code::Forbidden, Code::NotFound]),
             list,
         )
@@ -68,7 +68,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "endSession",
                 "End one of the caller's sessions",
             )
-            .about("Its token is refused from then on, and its open streams end.")
+            .description("Its token is refused from then on, and its open streams end.")
             .segment::<u64>("session", "The session's number.")
             .query(&[USER])
             .errors(&[Code::Forbidden, Code::Conflict])
@@ -77,8 +77,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read("/v1/me", "getMe", "Show who the caller is")
-                .about("Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.")
-                .answers::<wire::Me>(200),
+                .description(
+                    "Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.",
+                )
+                .responds::<wire::Me>(200),
             me,
         )
 }
@@ -151,7 +153,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     checks::password(&password)?;
     checks::optional(device.as_deref(), fields::device)?;
     let SignIn { intent, read } = call.admit_sign_in(sign_in).await?;
-    let refused = |about, problem: &Problem| call.note_refused(None, (Deed::SignIn, about), problem);
+    let refused = |about, problem: &Problem| call.note_refused(None, (AuditAction::SignIn, about), problem);
     let from = call.app.sign_ins.check(&call.parts, &user);
     let from = from.inspect_err(|problem| refused(Vec::new(), problem))?;
 
@@ -166,7 +168,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         let problem = Problem::unauthenticated("the user or the password is wrong");
         // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
         refused(
-            has_password.then_some(About::User(user)).into_iter().collect(),
+            has_password.then_some(AuditDetail::User(user)).into_iter().collect(),
             &problem,
         );
         return Err(problem);
@@ -182,7 +184,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         ttl_ms: call.app.accounts.session_ttl_ms,
     };
     let committed = call.write(intent, command).await?;
-    let SessionCreated { user, expires_at_ms } = &committed.done;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
     let session = wire::Session {
         session: Some(committed.position.revision.0),
         token,

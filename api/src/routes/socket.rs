@@ -14,7 +14,7 @@ use crate::places::Class;
 use crate::problem::Problem;
 use crate::request::Call;
 use crate::server::Upgrade;
-use crate::socket::{self, Handshake, Session, check_origin};
+use crate::socket::{self, Handshake, SocketSession, check_origin};
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Sockets").add(
@@ -23,7 +23,7 @@ pub(super) fn routes(table: Table) -> Table {
             "openSocket",
             "Send many messages, and follow the feed, over one WebSocket",
         )
-        .about(
+        .description(
             "RFC 6455 over HTTP/1.1. Each frame is a JSON object in a text frame; `x-quorate-frames` lists them. \
              Many requests may be in flight. Responses arrive in any order and carry the `id` that the client \
              chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the \
@@ -45,24 +45,27 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
     // After the authentication above, this node's state contains the caller's session, if there is one.
     let rate_key = known::rate_key(&call.app, &call.parts.headers).await;
     let limited_caller = known::limited_caller(&call.app, &call.parts.headers).await;
-    let place = call.app.places.take(Class::Socket, limited_caller.as_ref())?;
+    let place = call
+        .app
+        .concurrency
+        .try_acquire(Class::Socket, limited_caller.as_ref())?;
     if call.parts.method != Method::GET {
         // axum routes HEAD to the GET handler, but a HEAD request must not upgrade the connection.
         return Err(Problem::bad_request("a WebSocket is opened with GET"));
     }
-    let session = Session {
+    let session = SocketSession {
         app: Arc::clone(&call.app),
         caller,
         rate_key,
         limited_caller,
         request_id: call.request_id.clone(),
     };
-    let withdrawn = crate::revocation::withdrawn(&call.app, &call.parts.headers);
+    let withdrawn = crate::revocation::root_token_revoked(&call.app, &call.parts.headers);
     // Every HTTP/1.1 connection provides both extensions. A router that is called without a connection has neither.
     let extensions = &mut call.parts.extensions;
     if let (Some(connection), Some(upgrade)) = (extensions.get::<Upgrade>().cloned(), extensions.remove::<OnUpgrade>())
     {
-        connection.go_on_with(session.serve(upgrade, place, withdrawn));
+        connection.continue_with(session.serve(upgrade, place, withdrawn));
     }
     let mut response = handshake.response();
     // Stop proxies from caching this response and reusing it for another connection.

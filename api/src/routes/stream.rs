@@ -16,14 +16,14 @@ use crate::operation::Operation;
 use crate::places::Class;
 use crate::problem::Problem;
 use crate::replica::Level;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, ReadIntent};
 use crate::{headers, known};
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Streams").add(
         Operation::read("/v1/rooms/{room}/stream", "streamRoom", "Follow a room")
-            .about(
+            .description(
                 "Server-Sent Events. With `after`, the stream starts with the messages after that seq. With \
                  `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new \
                  events. A stream with a starting point works without a leader.",
@@ -53,9 +53,9 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         (None, Some(seq)) => RoomCursor::AfterSeq(seq),
         (None, None) => RoomCursor::Now,
     };
-    let place = call.app.place(Class::Stream, &call.parts.headers).await?;
+    let place = call.app.acquire_permit(Class::Stream, &call.parts.headers).await?;
     let (
-        Opened {
+        FirstPage {
             room_id,
             mut page,
             position,
@@ -80,7 +80,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         room_id,
         cursor,
         opened: position,
-        place,
+        permit: place,
     }
     .start(page);
     Ok(reply::events(body)
@@ -89,9 +89,9 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
 }
 
 /// How long a resumed stream waits for a leader, if this node knows none, before it falls back to the local state.
-const LEADER_WITHIN: Duration = Duration::from_secs(1);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
-struct Opened {
+struct FirstPage {
     room_id: RoomId,
     /// The first page of changes. `None` if it is large, in which case the stream reads it later with a permit.
     page: Option<RoomChanges>,
@@ -111,17 +111,17 @@ async fn first_page(
     intent: ReadIntent,
     room: &str,
     cursor: RoomCursor,
-) -> Result<(Opened, LevelName), Problem> {
+) -> Result<(FirstPage, LevelName), Problem> {
     let is_local = intent.options.level == Level::Local;
     let mut fresh = intent.clone();
     if cursor != RoomCursor::Now && !is_local && call.app.replica.status().leader.is_none() {
-        fresh.options.deadline = fresh.options.deadline.min(Instant::now() + LEADER_WITHIN);
+        fresh.options.deadline = fresh.options.deadline.min(Instant::now() + LEADER_TIMEOUT);
     }
     match changes(call, fresh, room, cursor).await {
         Ok(opened) => Ok((opened, if is_local { "local" } else { "linearizable" })),
         Err(problem) if problem.is_not_fresh() && cursor != RoomCursor::Now && !is_local => {
             // A refusal from the local state may be out of date, so return the original error instead.
-            Ok((go_on_alone(call, intent, room, cursor).await.ok_or(problem)?, "local"))
+            Ok((read_locally(call, intent, room, cursor).await.ok_or(problem)?, "local"))
         }
         Err(problem) => Err(problem),
     }
@@ -129,7 +129,7 @@ async fn first_page(
 
 /// Reads the first page from the local state. Returns `None` if that state has not reached the reader's starting point,
 /// or denies the reader access.
-async fn go_on_alone(call: &Call, mut intent: ReadIntent, name: &str, cursor: RoomCursor) -> Option<Opened> {
+async fn read_locally(call: &Call, mut intent: ReadIntent, name: &str, cursor: RoomCursor) -> Option<FirstPage> {
     intent.options.level = Level::Local;
     if let RoomCursor::AfterSeq(seq) = cursor {
         // A read can wait for a position but not for a seq, so check that the room has reached the seq.
@@ -142,12 +142,12 @@ async fn go_on_alone(call: &Call, mut intent: ReadIntent, name: &str, cursor: Ro
     changes(call, intent, name, cursor).await.ok()
 }
 
-async fn changes(call: &Call, mut intent: ReadIntent, room: &str, after: RoomCursor) -> Result<Opened, Problem> {
+async fn changes(call: &Call, mut intent: ReadIntent, room: &str, after: RoomCursor) -> Result<FirstPage, Problem> {
     if after != RoomCursor::Now {
         // All streams that wait for a fresh state wake up at the same moment, so pace them after this read.
         call.read(intent.clone(), GetPosition).await?;
         intent.options.level = Level::Present;
-        call.app.turns.pace().await;
+        call.app.long_work.pace().await;
     }
     let asked = |after| GetChanges {
         room: room.to_owned(),
@@ -161,7 +161,7 @@ async fn changes(call: &Call, mut intent: ReadIntent, room: &str, after: RoomCur
             after == RoomCursor::Now,
         ),
     };
-    Ok(Opened {
+    Ok(FirstPage {
         room_id: read.answer.room,
         page: has_page.then_some(read.answer),
         position: read.position,

@@ -4,32 +4,32 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::threads::{ThreadPage, on_page};
-use quorate_state_machine::{Code, Fatal, GetThread, ListThreads, Listed, ReadThread, Seq, StoredPage, Thread};
+use quorate_state_machine::{Code, Fatal, GetThread, ListPage, ListThreads, ReadThread, Seq, StoredPage, Thread};
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::Object;
 use crate::message;
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 
 const LIST: List = List('t');
-const ANSWERS: List = List('n');
+const REPLIES: List = List('n');
 
 pub(super) fn routes(table: Table) -> Table {
     table
         .section("Threads")
         .add(
             Operation::read("/v1/rooms/{room}/threads", "listThreads", "List the threads of a room")
-                .about("Sorted by the latest reply, newest first.")
+                .description("Sorted by the latest reply, newest first.")
                 .list::<wire::ThreadList>(),
             list,
         )
         .add(
             Operation::read("/v1/rooms/{room}/threads/{seq}", "getThread", "Read a thread")
-                .about("Returns the message with this seq and its replies, oldest first.")
+                .description("Returns the message with this seq and its replies, oldest first.")
                 .list::<wire::ThreadPage>(),
             get,
         )
@@ -39,7 +39,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "readThread",
                 "Set how far the caller has read a thread",
             )
-            .about("The read marker never moves backwards.")
+            .description("The read marker never moves backwards.")
             .json::<wire::ThreadRead>()
             .errors(&[Code::Invalid])
             .no_content(),
@@ -49,15 +49,15 @@ pub(super) fn routes(table: Table) -> Table {
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let after = after.map(|seq| cursor::number(&seq).map(Seq)).transpose()?;
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
     let read = call.read(intent, ListThreads { room, after, limit }).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|Seq(last)| cursor::encode(LIST, &last.to_string()));
     let list = Object::default()
-        .list("threads", items.into_iter().map(shown))
+        .list("threads", items.into_iter().map(render))
         .optional("next_cursor", next_cursor.as_ref());
     let response = reply::object(StatusCode::OK, list).with_position(read.position);
     Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
@@ -65,7 +65,7 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
 
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let (after, limit) = page_of(&params, ANSWERS)?;
+    let (after, limit) = page_params(&params, REPLIES)?;
     let after = after.map(|seq| cursor::number(&seq).map(Seq)).transpose()?;
     let intent = call.read_intent(&params)?;
     let (room, thread) = (call.name("room")?, call.seq("seq")?);
@@ -77,8 +77,8 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     };
     let read = call.read(intent, asked).await?;
     let ThreadPage { thread, answers } = read.answer;
-    let next_cursor = answers.next.map(|Seq(last)| cursor::encode(ANSWERS, &last.to_string()));
-    let page = shown(thread)
+    let next_cursor = answers.next.map(|Seq(last)| cursor::encode(REPLIES, &last.to_string()));
+    let page = render(thread)
         .list("messages", answers.items.into_iter().map(message::message))
         .optional("next_cursor", next_cursor.as_ref());
     let response = reply::object(StatusCode::OK, page).with_position(read.position);
@@ -95,7 +95,7 @@ pub(super) async fn read(call: Call) -> Result<Response, Problem> {
 }
 
 /// Renders a thread as the JSON of a [`wire::Thread`].
-fn shown(thread: Thread) -> Object {
+fn render(thread: Thread) -> Object {
     Object::default()
         .object("message", message::message(thread.message))
         .field("replies", &thread.replies)
@@ -105,7 +105,7 @@ fn shown(thread: Thread) -> Object {
 }
 
 /// Appends the `replies` and `last_reply` fields to a message's JSON, for pages requested `with=replies`.
-pub(super) fn field(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
+pub(super) fn append_fields(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
     if let Some((replies, Seq(last))) = on_page(page, seq)? {
         out.extend_from_slice(format!(",\"replies\":{replies},\"last_reply\":{last}").as_bytes());
     }

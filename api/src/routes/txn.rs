@@ -15,23 +15,23 @@ use crate::asking::Committed;
 use crate::json::bodies::{Operations, Txn};
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, name_in_path, seq_in_path, text_in_path};
-use crate::step::{self, Paused, Route};
+use crate::step::{self, PausedHandler, Route};
 use crate::{answer, front, known};
 
 pub(super) fn routes(mut table: Table) -> Table {
     let steps: Arc<[Route]> = std::mem::take(&mut table.steps).into();
     table.section("Transactions").add(
         Operation::post("/v1/txn", "transact", "Apply several writes, all or none")
-            .about(
+            .description(
                 "For admins and services. If all conditions hold, `then` runs, otherwise `else`. Only operations \
                  marked `x-quorate-in-transactions` are allowed, and they may not set a password or wait. If an \
                  operation is refused, the response is its error, and `detail` begins with its index, such as \
                  `then[0]`. Each operation of the longer branch counts as one request for the rate limit.",
             )
             .json::<wire::Txn>()
-            .answers::<wire::TxnOutcome>(200)
+            .responds::<wire::TxnOutcome>(200)
             .errors(&[
                 Code::NotFound,
                 Code::Forbidden,
@@ -57,17 +57,17 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
     // Check the headers before starting the operations, which read some of the same headers.
     let intent = call.write_intent()?;
     let rate = front::check_rate_of_more(&call.app, &call.parts, operations.saturating_sub(1) as u32).await?;
-    let (then, then_paused) = begin(&routes, &call, true, txn.then).await?;
-    let (otherwise, otherwise_paused) = begin(&routes, &call, false, txn.otherwise).await?;
+    let (then, then_paused) = begin_branch(&routes, &call, true, txn.then).await?;
+    let (otherwise, otherwise_paused) = begin_branch(&routes, &call, false, txn.otherwise).await?;
     let conditions = txn.conditions.0.iter().enumerate();
     let conditions =
-        conditions.map(|(index, one)| condition(&one.0).map_err(|wrong| wrong.about(&format!("if[{index}]"))));
+        conditions.map(|(index, one)| condition(&one.0).map_err(|wrong| wrong.with_prefix(&format!("if[{index}]"))));
     let conditions = conditions.collect::<Result<_, _>>()?;
 
     // Reserve memory for the response now, because the request cannot be refused after it is applied.
-    let answer_bytes = call.body.len() + answer_bytes(&then).max(answer_bytes(&otherwise));
+    let answer_bytes = call.body.len() + response_bytes(&then).max(response_bytes(&otherwise));
     let mut share = known::share_for(&call.app, &call.parts.headers, answer_bytes).await;
-    call.app.answers.grow(&mut share, answer_bytes)?;
+    call.app.responses.grow(&mut share, answer_bytes)?;
     let command = Transact {
         conditions,
         then,
@@ -75,15 +75,15 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
     };
     let committed = match call.write_checked(intent, command).await {
         Ok(committed) => committed,
-        Err(problem) => return Err(as_its_operation_says(problem, then_paused, otherwise_paused).await),
+        Err(problem) => return Err(with_operation_details(problem, then_paused, otherwise_paused).await),
     };
-    let paused = if committed.done.succeeded {
+    let paused = if committed.result.succeeded {
         then_paused
     } else {
         otherwise_paused
     };
-    let body = written(&committed, paused).await?;
-    let mut response = answer::holding(share, body.len() as u64, reply::json_bytes(StatusCode::OK, body));
+    let body = encode_outcome(&committed, paused).await?;
+    let mut response = answer::attach_share(share, body.len() as u64, reply::json_bytes(StatusCode::OK, body));
     if let Some(rate) = rate {
         response.extensions_mut().insert(rate);
     }
@@ -91,16 +91,16 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
 }
 
 /// Starts the operations of one branch, and returns their commands and their paused handlers.
-async fn begin(
+async fn begin_branch(
     routes: &[Route],
     call: &Call,
     is_then: bool,
     operations: Operations,
-) -> Result<(Vec<Command>, Vec<Paused>), Problem> {
+) -> Result<(Vec<Command>, Vec<PausedHandler>), Problem> {
     let mut branch = (Vec::new(), Vec::new());
     for (index, operation) in operations.0.into_iter().enumerate() {
         let begun = step::begin(routes, call, operation.0).await;
-        branch.extend([begun.map_err(|wrong| wrong.about(&operation_name(is_then, index)))?]);
+        branch.extend([begun.map_err(|wrong| wrong.with_prefix(&operation_name(is_then, index)))?]);
     }
     Ok(branch)
 }
@@ -112,7 +112,9 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
         _ => return Err(Problem::bad_request("give either rev or absent: true")),
     };
     if condition.path.contains(['?', '#']) {
-        return Err(Problem::bad_request("a condition's path must not have a query or fragment"));
+        return Err(Problem::bad_request(
+            "a condition's path must not have a query or fragment",
+        ));
     }
     // Split into at most one segment more than the longest valid path has.
     let subject = match *condition.path.splitn(7, '/').collect::<Vec<_>>() {
@@ -143,7 +145,7 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
 }
 
 /// Estimates the maximum size of the results, not counting data that they repeat from the request.
-fn answer_bytes(commands: &[Command]) -> usize {
+fn response_bytes(commands: &[Command]) -> usize {
     let of_one = |command: &Command| match command {
         // The result contains all candidates and the leader's data.
         Command::PutCandidate(_) => 32 << 10,
@@ -156,10 +158,10 @@ fn answer_bytes(commands: &[Command]) -> usize {
 }
 
 /// Passes the error to the handler of the refused operation, which may add details, such as the holders of a lock.
-async fn as_its_operation_says(problem: Problem, then: Vec<Paused>, otherwise: Vec<Paused>) -> Problem {
+async fn with_operation_details(problem: Problem, then: Vec<PausedHandler>, otherwise: Vec<PausedHandler>) -> Problem {
     for (is_then, branch) in [(true, then), (false, otherwise)] {
         for (index, paused) in branch.into_iter().enumerate() {
-            if problem.is_about(&operation_name(is_then, index)) {
+            if problem.has_prefix(&operation_name(is_then, index)) {
                 return paused.finish(Err(problem.clone())).await.err().unwrap_or(problem);
             }
         }
@@ -168,10 +170,10 @@ async fn as_its_operation_says(problem: Problem, then: Vec<Paused>, otherwise: V
 }
 
 /// Builds the JSON of a [`wire::TxnOutcome`] from the response bodies of the handlers.
-async fn written(committed: &Committed<Transacted>, paused: Vec<Paused>) -> Result<Vec<u8>, Problem> {
+async fn encode_outcome(committed: &Committed<Transacted>, paused: Vec<PausedHandler>) -> Result<Vec<u8>, Problem> {
     let defect = || Problem::internal("the transaction was applied, but encoding its response failed", true);
-    let mut out = format!("{{\"succeeded\":{},\"results\":[", committed.done.succeeded).into_bytes();
-    for (index, (paused, done)) in paused.into_iter().zip(&committed.done.results).enumerate() {
+    let mut out = format!("{{\"succeeded\":{},\"results\":[", committed.result.succeeded).into_bytes();
+    for (index, (paused, done)) in paused.into_iter().zip(&committed.result.results).enumerate() {
         let outcome = committed.with(done.clone());
         let (parts, body) = paused.finish(Ok(outcome)).await.map_err(|_| defect())?.into_parts();
         let body = body.collect().await.map_err(|_| defect())?.to_bytes();
@@ -183,6 +185,6 @@ async fn written(committed: &Committed<Transacted>, paused: Vec<Paused>) -> Resu
         }
         out.push(b'}');
     }
-    out.extend_from_slice(format!("],\"rev\":{}}}", committed.done.rev.0).as_bytes());
+    out.extend_from_slice(format!("],\"rev\":{}}}", committed.result.rev.0).as_bytes());
     Ok(out)
 }

@@ -10,7 +10,7 @@ use super::Table;
 use crate::json::{Object, bodies};
 use crate::operation::Operation;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::{checks, headers};
 
@@ -20,7 +20,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Private data")
         .add(
-            Operation::read("/v1/me/data", "listData", "List the caller's data keys").answers::<wire::DataList>(200),
+            Operation::read("/v1/me/data", "listData", "List the caller's data keys").responds::<wire::DataList>(200),
             list,
         )
         .add(
@@ -31,7 +31,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(ONE, "putData", "Store a private value")
-                .about("Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.")
+                .description(
+                    "Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.",
+                )
                 .segment::<wire::schema::Name>("name", KEY)
                 .json::<wire::NewData>()
                 .errors(&[Code::Conflict])
@@ -65,9 +67,9 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, GetData { key: key.clone() }).await?;
     let Data { value, rev } = read.answer;
     let response = if headers::has_revision(&call.parts.headers, rev.0) {
-        reply::unchanged()
+        reply::not_modified()
     } else {
-        let data = Object::default().field("key", &key).written("value", value.as_bytes());
+        let data = Object::default().field("key", &key).encoded("value", value.as_bytes());
         reply::object(StatusCode::OK, data.field("rev", &rev.0))
     };
     Ok(response.with_etag(rev.0).with_position(read.position))

@@ -9,22 +9,22 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::Patch;
-use quorate_state_machine::limits::USERS_FOUND_MAX;
-use quorate_state_machine::query::Ask;
+use quorate_state_machine::limits::USER_LOOKUP_MAX;
+use quorate_state_machine::query::TypedQuery;
 use quorate_state_machine::{
-    Code, CreateUser, DeleteUser, FindUsers, GetUser, ListUsers, Listed, UpdateUser, UserId, UserRole, fields,
+    Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, UserId, UserRole, fields,
 };
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use super::{Table, page_of, with_next_link};
+use super::{Table, page_params, with_next_link};
 use crate::cursor::{self, List};
 use crate::json::free::LastWins;
 use crate::json::{Object, UserPatch, bodies, patch as field};
 use crate::operation::{Operation, Parameter};
 use crate::params::{Params, number};
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::{Call, SignIn, WriteIntent};
 use crate::{checks, headers, shown};
 
@@ -32,14 +32,14 @@ const LIST: List = List('u');
 pub(super) const NAME: Parameter = Parameter::repeated(
     "name",
     || {
-        json!({"type": "array", "maxItems": USERS_FOUND_MAX, "items":
+        json!({"type": "array", "maxItems": USER_LOOKUP_MAX, "items":
                {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
     },
     "A user name to look up. May be repeated. Unknown users are left out, and the response has only one page.",
 );
 const ID: Parameter = Parameter::repeated(
     "id",
-    || json!({"type": "array", "maxItems": USERS_FOUND_MAX, "items": {"type": "integer", "minimum": 0}}),
+    || json!({"type": "array", "maxItems": USER_LOOKUP_MAX, "items": {"type": "integer", "minimum": 0}}),
     "A user id to look up. Works like `name`, and can be combined with it.",
 );
 
@@ -48,7 +48,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         .section("Users")
         .add(
             Operation::post(all, "createUser", "Create a user")
-                .about(
+                .description(
                     "For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. \
                      A password is hashed before anything is written.",
                 )
@@ -70,7 +70,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         )
         .add(
             Operation::patch(one, "updateUser", "Change a user")
-                .about("Only admins and root may set `role`. A renamed user can still be found by the old name.")
+                .description("Only admins and root may set `role`. A renamed user can still be found by the old name.")
                 .merge_patch::<UserPatch>()
                 .entity::<wire::User>()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
@@ -79,7 +79,9 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         )
         .add(
             Operation::delete(one, "deleteUser", "Delete a user")
-                .about("The user's memberships end, but their messages stay. A room's last owner cannot be deleted.")
+                .description(
+                    "The user's memberships end, but their messages stay. A room's last owner cannot be deleted.",
+                )
                 .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
@@ -107,15 +109,15 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
             return Err(Problem::bad_request("password: a password is required to sign up"));
         }
         true => {
-            call.only_alone("a sign-up")?;
+            call.refuse_in_transaction("a sign-up")?;
             let SignIn { intent: as_root, .. } = call.admit_sign_in(call.sign_in()?).await?;
             let from = call.app.sign_ins.check(&call.parts, &user)?;
-            (as_root.with_key_of(&intent, &user), Some(from))
+            (as_root.with_sign_up_key(&intent, &user), Some(from))
         }
     };
-    call.new_name(&intent, "user", &user, existing).await?;
+    call.check_new_name(&intent, "user", &user, existing).await?;
 
-    let (intent, password_hash) = hashed(&call, intent, password, &user, from).await?;
+    let (intent, password_hash) = hash_password(&call, intent, password, &user, from).await?;
     let location = call.location_of(&user);
     let command = CreateUser {
         user,
@@ -125,10 +127,12 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         attributes,
     };
     let committed = call.write(intent, command).await?;
-    Ok(reply::object(StatusCode::CREATED, shown::user(committed.done.clone()))
-        .with_etag(committed.done.rev.0)
-        .with_location(&location)
-        .with_commit(&committed))
+    Ok(
+        reply::object(StatusCode::CREATED, shown::user(committed.result.clone()))
+            .with_etag(committed.result.rev.0)
+            .with_location(&location)
+            .with_commit(&committed),
+    )
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
@@ -136,10 +140,10 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     if params.all("name").chain(params.all("id")).next().is_some() {
         return find(&call, &params).await;
     }
-    let (after, limit) = page_of(&params, LIST)?;
+    let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListUsers { after, limit }).await?;
-    let Listed { items, next } = read.answer;
+    let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|last| cursor::encode(LIST, &last));
     let list = Object::default()
         .list("users", items.into_iter().map(shown::user))
@@ -175,7 +179,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, GetUser { user }).await?;
     let rev = read.answer.rev.0;
     let response = if headers::has_revision(&call.parts.headers, rev) {
-        reply::unchanged()
+        reply::not_modified()
     } else {
         reply::object(StatusCode::OK, shown::user(read.answer))
     };
@@ -211,12 +215,12 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
     if let Some(name) = &new_name {
         checks::name("user", name)?;
         let existing = GetUser { user: name.clone() };
-        call.new_name(&intent, "user", name, existing).await?;
+        call.check_new_name(&intent, "user", name, existing).await?;
     }
     let (password, removed) = (password.clone().flatten(), password == Some(None));
     password.as_deref().map(checks::password).transpose()?;
 
-    let (intent, hash) = hashed(&call, intent, password, &user, None).await?;
+    let (intent, hash) = hash_password(&call, intent, password, &user, None).await?;
     let password_hash = match hash {
         Some(hash) => Patch::Set(hash),
         None if removed => Patch::Remove,
@@ -233,8 +237,8 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         avatar: Since(field(avatar)),
     };
     let committed = call.write(intent, command).await?;
-    Ok(reply::object(StatusCode::OK, shown::user(committed.done.clone()))
-        .with_etag(committed.done.rev.0)
+    Ok(reply::object(StatusCode::OK, shown::user(committed.result.clone()))
+        .with_etag(committed.result.rev.0)
         .with_commit(&committed))
 }
 
@@ -246,7 +250,7 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
 }
 
 /// Hashes the password, if there is one. Also returns an intent whose idempotency fingerprint does not reveal it.
-async fn hashed(
+async fn hash_password(
     call: &Call,
     intent: WriteIntent,
     password: Option<String>,
@@ -256,12 +260,12 @@ async fn hashed(
     let Some(password) = password else {
         return Ok((intent, None));
     };
-    call.only_alone("a password")?;
+    call.refuse_in_transaction("a password")?;
     // Hashing is expensive, so authenticate the caller first.
     let mut intent = intent.authenticated(call).await?;
     if intent.has_key() {
-        let stand_in = call.app.hasher.stand_in(password.clone(), user).await?;
-        intent.set_body_stand_in(without_password(call, &stand_in)?);
+        let stand_in = call.app.hasher.fingerprint_hash(password.clone(), user).await?;
+        intent.set_fingerprint_body(without_password(call, &stand_in)?);
     }
     let hash = call.app.hasher.hash(password, from).await?;
     Ok((intent, Some(hash)))

@@ -8,53 +8,58 @@ use quorate_state_machine::{Position, WhoAmI};
 use tokio::time::Instant;
 
 use super::ROUTE;
-use super::session::Session;
+use super::session::SocketSession;
 use crate::asking::position_of;
 use crate::budget::Share;
 use crate::feed::End;
 use crate::inbox::problem;
-use crate::inbox::subscription::{Batch, Heard, Start, Subscription};
-use crate::inbox::written::{Written, event_frame};
+use crate::inbox::subscription::{Batch, NextBatch, Start, Subscription};
+use crate::inbox::written::{EncodedEvent, event_frame};
 use crate::presence::find;
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions};
 use crate::request::deadline_within;
 
 /// A future that starts a feed or waits for its next events. It resolves to the frames to send.
-pub(super) type Coming = BoxFuture<'static, Step>;
+pub(super) type NextStep = BoxFuture<'static, FeedStep>;
 
-pub(super) struct Step {
-    pub(super) frames: Vec<Untold>,
+pub(super) struct FeedStep {
+    pub(super) frames: Vec<PendingFrame>,
     /// The feed to continue with. `None` if it failed to start or has ended.
-    pub(super) goes_on: Option<Followed>,
+    pub(super) feed: Option<ActiveFeed>,
 }
 
 /// A frame that is not yet sent, with its batch's share of the response budget if the batch is large.
-pub(super) type Untold = (String, Option<Arc<Share>>);
+pub(super) type PendingFrame = (String, Option<Arc<Share>>);
 
-fn frames_of(batch: Batch) -> impl Iterator<Item = Untold> {
+fn frames_of(batch: Batch) -> impl Iterator<Item = PendingFrame> {
     let share = batch.share.map(Arc::new);
     let events = batch.events.into_iter();
     events.map(move |event| (event_frame(&event), share.clone()))
 }
 
 /// A running feed, with the id of the `follow` frame that requested it.
-pub(super) struct Followed {
+pub(super) struct ActiveFeed {
     id: String,
     subscription: Subscription,
 }
 
-impl Session {
+impl SocketSession {
     /// Starts a feed for a `follow` request. The response frame is sent first, followed by the feed's events.
-    pub(super) fn begin_feed(self: Arc<Self>, id: String, position: Option<Position>, watches: Vec<String>) -> Coming {
+    pub(super) fn begin_feed(
+        self: Arc<Self>,
+        id: String,
+        position: Option<Position>,
+        watches: Vec<String>,
+    ) -> NextStep {
         async move {
             match self.subscribe(position, watches).await {
                 Ok((began, subscription, missed)) => {
                     let began = serde_json::json!({ "type": "following", "id": id, "position": began.to_string() });
                     let frames = [(began.to_string(), None)].into_iter().chain(frames_of(missed));
-                    Step {
+                    FeedStep {
                         frames: frames.collect(),
-                        goes_on: Some(Followed { id, subscription }),
+                        feed: Some(ActiveFeed { id, subscription }),
                     }
                 }
                 Err(problem) => self.end_feed(id, problem),
@@ -63,22 +68,25 @@ impl Session {
         .boxed()
     }
 
-    pub(super) fn go_on(self: Arc<Self>, followed: Followed) -> Coming {
+    pub(super) fn continue_feed(self: Arc<Self>, followed: ActiveFeed) -> NextStep {
         async move {
-            let Followed { id, mut subscription } = followed;
+            let ActiveFeed { id, mut subscription } = followed;
             let due = Instant::now() + self.app.limits.bookmark_interval;
             match subscription.next_by(due).await {
-                Ok(Heard { batch, is_due }) => {
-                    let mut frames: Vec<Untold> = frames_of(batch).collect();
+                Ok(NextBatch {
+                    batch,
+                    is_bookmark_due: is_due,
+                }) => {
+                    let mut frames: Vec<PendingFrame> = frames_of(batch).collect();
                     if is_due && frames.is_empty() {
-                        frames.push((event_frame(&Written::bookmark(subscription.position())), None));
+                        frames.push((event_frame(&EncodedEvent::bookmark(subscription.position())), None));
                     }
-                    let goes_on = Some(Followed { id, subscription });
-                    Step { frames, goes_on }
+                    let goes_on = Some(ActiveFeed { id, subscription });
+                    FeedStep { frames, feed: goes_on }
                 }
-                Err(End::Expired(state)) => Step {
-                    frames: vec![(event_frame(&Written::expired(state)), None)],
-                    goes_on: None,
+                Err(End::Expired(state)) => FeedStep {
+                    frames: vec![(event_frame(&EncodedEvent::expired(state)), None)],
+                    feed: None,
                 },
                 Err(_) => {
                     let problem = Problem::unauthenticated("the user or session no longer exists");
@@ -89,12 +97,12 @@ impl Session {
         .boxed()
     }
 
-    fn end_feed(&self, id: String, problem: Problem) -> Step {
+    fn end_feed(&self, id: String, problem: Problem) -> FeedStep {
         let answer = self.refusal(Some(id), problem, "follow", std::time::Instant::now());
         let frame = serde_json::to_string(&answer).expect("a response holds only strings and numbers");
-        Step {
+        FeedStep {
             frames: vec![(frame, None)],
-            goes_on: None,
+            feed: None,
         }
     }
 
@@ -128,7 +136,7 @@ impl Session {
         let begun = Subscription::begin(Arc::clone(&self.app), start).await;
         let (subscription, missed) = begun.map_err(|trouble| problem(trouble, ROUTE))?;
         let mut missed = missed.unwrap_or_default();
-        missed.events.extend(subscription.present());
+        missed.events.extend(subscription.presence_events());
         Ok((begins, subscription, missed))
     }
 }

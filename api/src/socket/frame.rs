@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 use crate::headers::REQUEST_TIMEOUT_MAX_MS;
 use crate::json::bodies::{BatchPost, Files, MessageAttributes, Messages, PostBatch};
 use crate::json::lists::List;
-use crate::json::present;
+use crate::json::non_null;
 use crate::presence::WATCHED_MAX;
-use crate::problem::{Problem, cut, quotable};
-use crate::sending::Outgoing;
+use crate::problem::{Problem, quotable, truncate_detail};
+use crate::sending::MessagesToSend;
 use crate::{checks, fingerprint, headers, json, percent};
 
 /// A parsed and validated request frame.
@@ -24,20 +24,20 @@ use crate::{checks, fingerprint, headers, json, percent};
 pub(super) struct Frame {
     /// The id chosen by the client. The response repeats it.
     pub(super) id: String,
-    pub(super) ask: Ask,
+    pub(super) request: FrameRequest,
 }
 
 #[derive(Debug)]
-pub(super) enum Ask {
+pub(super) enum FrameRequest {
     Ping,
     /// Follows the user feed after the given position, with the presence of the listed users.
     Follow(Option<Position>, Vec<String>),
-    Send(Box<Send>),
+    Send(Box<SendRequest>),
 }
 
 /// A request to send messages, with the data that HTTP would carry in the path, headers and body.
 #[derive(Debug)]
-pub(super) struct Send {
+pub(super) struct SendRequest {
     pub(super) command: SendMessages,
     pub(super) conditions: Conditions,
     pub(super) idempotency: Option<Idempotency>,
@@ -46,7 +46,7 @@ pub(super) struct Send {
 
 /// The error for a frame that was rejected, with the frame's id if it has a valid one.
 #[derive(Debug)]
-pub(super) struct Unread {
+pub(super) struct RejectedFrame {
     pub(super) id: Option<String>,
     pub(super) problem: Problem,
 }
@@ -59,37 +59,37 @@ struct Fields<'a> {
     id: Cow<'a, str>,
     #[serde(borrow, rename = "type")]
     type_: Cow<'a, str>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     room: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     text: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     client_id: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     kind: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     reply_to: Option<u64>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     attributes: Option<MessageAttributes>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     thread: Option<u64>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     mentions: Option<Mentions>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     files: Option<Files>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     messages: Option<Messages>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     idempotency_key: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     if_lock: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     if_match: Option<u64>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     timeout_ms: Option<u64>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     position: Option<String>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(default, deserialize_with = "non_null")]
     presence: Option<List<String, WATCHED_MAX>>,
 }
 
@@ -104,7 +104,7 @@ struct Head {
 
 impl Head {
     fn of(text: &str) -> Self {
-        json::object(text).unwrap_or_default()
+        json::parse_object(text).unwrap_or_default()
     }
 
     /// Returns the id if it is valid. An invalid id is not echoed to the client.
@@ -121,26 +121,26 @@ pub(super) fn id_of(text: &str) -> Option<String> {
 const TYPES: &str = "send, send_batch, follow and ping";
 
 impl Frame {
-    pub(super) fn read(text: &str) -> Result<Self, Unread> {
-        let fields: Fields<'_> = json::object(text).map_err(|error| {
+    pub(super) fn parse(text: &str) -> Result<Self, RejectedFrame> {
+        let fields: Fields<'_> = json::parse_object(text).map_err(|error| {
             let head = Head::of(text);
             let problem = match &head.type_ {
                 // Report the unknown type, not the unknown fields that come with it.
                 Some(type_) if !matches!(type_.as_str(), "send" | "send_batch" | "follow" | "ping") => {
                     unknown_type(type_)
                 }
-                _ => Problem::bad_request(cut(format_args!("failed to read the frame: {error}"))),
+                _ => Problem::bad_request(truncate_detail(format_args!("failed to read the frame: {error}"))),
             };
-            Unread { id: head.id(), problem }
+            RejectedFrame { id: head.id(), problem }
         })?;
         let id = fields.id.clone().into_owned();
         if !is_id(&id) {
             let problem = Problem::bad_request(format!("id must have 1 to {KEY_BYTES_MAX} visible ASCII characters"));
-            return Err(Unread { id: None, problem });
+            return Err(RejectedFrame { id: None, problem });
         }
-        match fields.into_ask() {
-            Ok(ask) => Ok(Self { id, ask }),
-            Err(problem) => Err(Unread { id: Some(id), problem }),
+        match fields.into_request() {
+            Ok(ask) => Ok(Self { id, request: ask }),
+            Err(problem) => Err(RejectedFrame { id: Some(id), problem }),
         }
     }
 }
@@ -156,7 +156,7 @@ fn is_id(id: &str) -> bool {
 }
 
 impl Fields<'_> {
-    fn into_ask(self) -> Result<Ask, Problem> {
+    fn into_request(self) -> Result<FrameRequest, Problem> {
         let has_message = self.text.is_some()
             || self.client_id.is_some()
             || self.kind.is_some()
@@ -174,26 +174,26 @@ impl Fields<'_> {
             "send" | "send_batch" | "ping" if self.position.is_some() => Err(misplaced("position", "follow")),
             "send" | "send_batch" | "ping" if self.presence.is_some() => Err(misplaced("presence", "follow")),
             "send" if self.messages.is_some() => Err(misplaced("messages", "send_batch")),
-            "send" => self.into_send().map(Ask::Send),
+            "send" => self.into_send().map(FrameRequest::Send),
             "send_batch" if has_message => Err(Problem::bad_request(
                 "in a frame of type send_batch, message fields must be inside the messages array",
             )),
-            "send_batch" => self.into_batch().map(Ask::Send),
+            "send_batch" => self.into_batch().map(FrameRequest::Send),
             "ping" | "follow" if !is_bare => Err(Problem::bad_request(
                 "a ping frame may have only an id, and a follow frame only an id, position and presence",
             )),
-            "ping" => Ok(Ask::Ping),
+            "ping" => Ok(FrameRequest::Ping),
             "follow" => {
                 let position = self.position.map(|text| text.parse());
                 let position = position.transpose();
                 let position = position.map_err(|_| Problem::bad_request("position is not a valid position"))?;
-                Ok(Ask::Follow(position, self.presence.unwrap_or_default().0))
+                Ok(FrameRequest::Follow(position, self.presence.unwrap_or_default().0))
             }
             other => Err(unknown_type(other)),
         }
     }
 
-    fn into_send(mut self) -> Result<Box<Send>, Problem> {
+    fn into_send(mut self) -> Result<Box<SendRequest>, Problem> {
         let message = BatchPost {
             text: self.text.take().ok_or_else(|| missing("text"))?,
             client_id: self.client_id.take(),
@@ -206,24 +206,31 @@ impl Fields<'_> {
             ..BatchPost::default()
         };
         let canonical = self.idempotency_key.is_some().then(|| canonical(&message));
-        let outgoing = Outgoing::one(message)?;
+        let outgoing = MessagesToSend::one(message)?;
         self.finish(outgoing, "", canonical)
     }
 
-    fn into_batch(mut self) -> Result<Box<Send>, Problem> {
+    fn into_batch(mut self) -> Result<Box<SendRequest>, Problem> {
         let messages = self.messages.take().ok_or_else(|| missing("messages"))?;
         let batch = PostBatch { messages };
         let canonical = self.idempotency_key.is_some().then(|| canonical(&batch));
-        let outgoing = Outgoing::batch(batch)?;
+        let outgoing = MessagesToSend::batch(batch)?;
         self.finish(outgoing, "/batch", canonical)
     }
 
     /// Validates the fields that HTTP would carry in the path and headers (400), and builds the `Send`.
-    fn finish(self, outgoing: Outgoing, below: &str, canonical: Option<Bytes>) -> Result<Box<Send>, Problem> {
+    fn finish(
+        self,
+        outgoing: MessagesToSend,
+        below: &str,
+        canonical: Option<Bytes>,
+    ) -> Result<Box<SendRequest>, Problem> {
         let room = self.room.ok_or_else(|| missing("room"))?;
         let timeout = self.timeout_ms.map(|ms| {
             headers::timeout_of_ms(ms).ok_or_else(|| {
-                Problem::bad_request(format!("timeout_ms must be a number from 1 to {REQUEST_TIMEOUT_MAX_MS}"))
+                Problem::bad_request(format!(
+                    "timeout_ms must be a number from 1 to {REQUEST_TIMEOUT_MAX_MS}"
+                ))
             })
         });
         let if_lock = self.if_lock.map(|lock| {
@@ -249,7 +256,7 @@ impl Fields<'_> {
             let fingerprint = fingerprint::of(&request);
             Ok::<_, Problem>(Idempotency { key, fingerprint })
         });
-        Ok(Box::new(Send {
+        Ok(Box::new(SendRequest {
             idempotency: idempotency.transpose()?,
             command: outgoing.into_command(room)?,
             conditions,
@@ -281,20 +288,20 @@ mod tests {
 
     use super::*;
 
-    fn send(text: &str) -> Send {
-        match Frame::read(text).unwrap().ask {
-            Ask::Send(send) => *send,
+    fn send(text: &str) -> SendRequest {
+        match Frame::parse(text).unwrap().request {
+            FrameRequest::Send(send) => *send,
             other => panic!("{other:?}"),
         }
     }
 
     fn refused(text: &str) -> (Option<String>, &'static str) {
-        let unread = Frame::read(text).map(|frame| panic!("{frame:?}")).unwrap_err();
+        let unread = Frame::parse(text).map(|frame| panic!("{frame:?}")).unwrap_err();
         (unread.id, unread.problem.code())
     }
 
     #[test]
-    fn what_is_wrong_is_told_under_the_id_where_there_is_one() {
+    fn errors_carry_the_frame_id_if_it_is_valid() {
         for text in [
             "",
             "{",
@@ -345,15 +352,15 @@ mod tests {
     }
 
     #[test]
-    fn a_type_that_is_not_built_is_named() {
-        let unread = Frame::read(r#"{"id":"x","type":"subscribe","room":"hall","after":3}"#).unwrap_err();
-        let problem = unread.problem.into_answer("r").problem.problem;
+    fn the_error_names_an_unknown_type() {
+        let unread = Frame::parse(r#"{"id":"x","type":"subscribe","room":"hall","after":3}"#).unwrap_err();
+        let problem = unread.problem.into_socket_error("r").problem.problem;
         assert!(problem.detail.contains("subscribe"), "{}", problem.detail);
     }
 
     /// The client crate and the server agree on the frames, and the fingerprint equals that of the HTTP request.
     #[test]
-    fn what_the_client_writes_is_read() {
+    fn frames_of_the_client_crate_are_parsed() {
         let message = NewMessage {
             text: "hi".to_owned(),
             client_id: Some("c-1".to_owned()),
@@ -372,7 +379,7 @@ mod tests {
             conditions,
         };
         let text = serde_json::to_string(&request).unwrap();
-        let Send {
+        let SendRequest {
             command,
             conditions,
             idempotency,
@@ -402,15 +409,18 @@ mod tests {
     /// Released builds compute the fingerprint from the client crate's types. The result must be the same, because a
     /// retry may reach a node of either build.
     #[test]
-    fn the_fingerprint_is_taken_of_the_bytes_of_the_clients_types() {
+    fn the_fingerprint_matches_the_client_types() {
         let body = r#"{"messages":[{"text":"a"},{"files":["f"],"mentions":["ada"],"thread":2,"sent_at":"t","sender":"s",
             "attributes":{"z":1e2,"a":{"y":"\u00e9","b":1,"b":2}},"reply_to":1,"kind":"k","client_id":"c","text":"b"}]}"#;
         let theirs: quorate_client::wire::PostBatch = serde_json::from_str(body).unwrap();
-        assert_eq!(canonical(&json::object::<PostBatch>(body).unwrap()), canonical(&theirs));
+        assert_eq!(
+            canonical(&json::parse_object::<PostBatch>(body).unwrap()),
+            canonical(&theirs)
+        );
     }
 
     #[test]
-    fn order_and_blanks_do_not_count_for_the_key() {
+    fn field_order_and_white_space_do_not_change_the_fingerprint() {
         let one = r#"{"id":"1","type":"send","room":"r","text":"a","kind":"notice","idempotency_key":"k"}"#;
         let two = r#"{ "idempotency_key":"k", "kind":"notice", "text":"a", "room":"r", "type":"send", "id":"2" }"#;
         assert_eq!(send(one).idempotency, send(two).idempotency);

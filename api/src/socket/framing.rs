@@ -19,7 +19,7 @@ pub(super) struct Framing {
 }
 
 impl Framing {
-    pub(super) fn pass(&mut self, mut bytes: &[u8]) {
+    pub(super) fn advance(&mut self, mut bytes: &[u8]) {
         while let Some((first, rest)) = bytes.split_first() {
             if self.payload_left > 0 {
                 let passed = self.payload_left.min(bytes.len() as u64);
@@ -28,7 +28,7 @@ impl Framing {
             } else {
                 self.header[self.header_bytes] = *first;
                 self.header_bytes += 1;
-                self.look_at_header();
+                self.parse_header();
                 bytes = rest;
             }
         }
@@ -39,7 +39,7 @@ impl Framing {
         self.header_bytes == 0 && self.payload_left == 0 && !self.is_fragmented && !self.is_closing
     }
 
-    fn look_at_header(&mut self) {
+    fn parse_header(&mut self) {
         let [first, second, rest @ ..] = &self.header[..self.header_bytes] else {
             return;
         };
@@ -81,10 +81,10 @@ mod tests {
         let mut framing = Framing::default();
         for message in [short, fragments_around_a_ping.concat()] {
             for (n, byte) in message.iter().enumerate() {
-                framing.pass(&[*byte]);
+                framing.advance(&[*byte]);
                 assert_eq!(framing.is_between_messages(), n + 1 == message.len(), "{n}");
             }
-            framing.pass(&message.repeat(2));
+            framing.advance(&message.repeat(2));
             assert!(framing.is_between_messages());
         }
         assert_eq!(framing.longest_frame_bytes, 65_537);

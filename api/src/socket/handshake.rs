@@ -17,7 +17,7 @@ const VERSION: &str = "13";
 ///
 /// A browser page cannot set headers when it opens a WebSocket, but it can offer subprotocols. If the request already
 /// has an `Authorization` header, it ends up with two and gets a 400.
-pub(crate) fn reveal_token(headers: &mut HeaderMap) {
+pub(crate) fn copy_subprotocol_token(headers: &mut HeaderMap) {
     let offered = subprotocols(headers).find_map(|name| name.strip_prefix(BEARER_SUBPROTOCOL));
     let Some(token) = offered else { return };
     let mut value = HeaderValue::try_from(format!("Bearer {token}")).expect("part of a header is a valid value");
@@ -48,7 +48,9 @@ pub(crate) struct Handshake {
 
 impl Handshake {
     pub(crate) fn of(headers: &HeaderMap) -> Result<Self, Problem> {
-        if !has_word(headers, &header::CONNECTION, "upgrade") || !has_word(headers, &header::UPGRADE, "websocket") {
+        if !has_header_item(headers, &header::CONNECTION, "upgrade")
+            || !has_header_item(headers, &header::UPGRADE, "websocket")
+        {
             return Err(Problem::bad_request(
                 "this path needs a WebSocket over HTTP/1.1: send Connection: Upgrade and Upgrade: websocket",
             ));
@@ -88,17 +90,17 @@ impl Handshake {
     }
 }
 
-fn words<'a>(headers: &'a HeaderMap, name: &HeaderName) -> impl Iterator<Item = &'a str> {
+fn header_items<'a>(headers: &'a HeaderMap, name: &HeaderName) -> impl Iterator<Item = &'a str> {
     let values = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).map(str::trim)
 }
 
-fn has_word(headers: &HeaderMap, name: &HeaderName, wanted: &str) -> bool {
-    words(headers, name).any(|word| word.eq_ignore_ascii_case(wanted))
+fn has_header_item(headers: &HeaderMap, name: &HeaderName, wanted: &str) -> bool {
+    header_items(headers, name).any(|word| word.eq_ignore_ascii_case(wanted))
 }
 
 fn subprotocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
-    words(headers, &header::SEC_WEBSOCKET_PROTOCOL)
+    header_items(headers, &header::SEC_WEBSOCKET_PROTOCOL)
 }
 
 /// Returns whether `key` is 16 bytes in base64, which is 22 characters followed by `==`.
@@ -127,7 +129,7 @@ mod tests {
         headers
     }
 
-    fn sound(more: &[(&str, &str)]) -> HeaderMap {
+    fn valid_headers(more: &[(&str, &str)]) -> HeaderMap {
         let all = [
             ("connection", "keep-alive, Upgrade"),
             ("upgrade", "WebSocket"),
@@ -138,8 +140,8 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_is_that_of_the_rfc() {
-        let answer = Handshake::of(&sound(&[]))
+    fn the_response_matches_the_rfc_example() {
+        let answer = Handshake::of(&valid_headers(&[]))
             .unwrap_or_else(|_| panic!("the handshake is valid"))
             .response();
         assert_eq!(answer.status(), StatusCode::SWITCHING_PROTOCOLS);
@@ -148,7 +150,7 @@ mod tests {
             "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
         );
         assert!(!answer.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL));
-        let offered = sound(&[("sec-websocket-protocol", "bearer.t, quorate.v1")]);
+        let offered = valid_headers(&[("sec-websocket-protocol", "bearer.t, quorate.v1")]);
         let answer = Handshake::of(&offered)
             .unwrap_or_else(|_| panic!("the handshake is valid"))
             .response();
@@ -156,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_handshake_is_refused() {
+    fn invalid_handshakes_are_refused() {
         for (name, value) in [
             ("connection", "keep-alive"),
             ("upgrade", "h2c"),
@@ -164,32 +166,35 @@ mod tests {
             ("sec-websocket-key", "short"),
             ("sec-websocket-key", "dGhlIHNhbXBsZSBub25jZQ=*"),
         ] {
-            let mut changed = sound(&[]);
+            let mut changed = valid_headers(&[]);
             changed.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
             assert!(Handshake::of(&changed).is_err(), "{name}: {value}");
             changed.remove(name);
             assert!(Handshake::of(&changed).is_err(), "no {name}");
         }
-        assert!(Handshake::of(&sound(&[("sec-websocket-protocol", "chat")])).is_err());
-        assert!(Handshake::of(&sound(&[("sec-websocket-key", KEY)])).is_err(), "twice");
+        assert!(Handshake::of(&valid_headers(&[("sec-websocket-protocol", "chat")])).is_err());
+        assert!(
+            Handshake::of(&valid_headers(&[("sec-websocket-key", KEY)])).is_err(),
+            "twice"
+        );
     }
 
     #[test]
     fn a_token_among_the_subprotocols_is_a_bearer_token() {
-        let mut offered = sound(&[("sec-websocket-protocol", "quorate.v1, bearer.secret")]);
-        reveal_token(&mut offered);
+        let mut offered = valid_headers(&[("sec-websocket-protocol", "quorate.v1, bearer.secret")]);
+        copy_subprotocol_token(&mut offered);
         assert_eq!(offered[header::AUTHORIZATION], "Bearer secret");
         assert!(offered[header::AUTHORIZATION].is_sensitive());
-        let mut none = sound(&[("sec-websocket-protocol", "quorate.v1")]);
-        reveal_token(&mut none);
+        let mut none = valid_headers(&[("sec-websocket-protocol", "quorate.v1")]);
+        copy_subprotocol_token(&mut none);
         assert!(!none.contains_key(header::AUTHORIZATION));
     }
 
     #[test]
     fn a_page_needs_a_token() {
         let page = ("origin", "http://evil.example");
-        assert!(check_origin(&sound(&[page])).is_err());
-        assert!(check_origin(&sound(&[page, ("authorization", "Bearer t")])).is_ok());
-        assert!(check_origin(&sound(&[])).is_ok());
+        assert!(check_origin(&valid_headers(&[page])).is_err());
+        assert!(check_origin(&valid_headers(&[page, ("authorization", "Bearer t")])).is_ok());
+        assert!(check_origin(&valid_headers(&[])).is_ok());
     }
 }

@@ -7,17 +7,17 @@ use std::time::Instant;
 
 use futures::FutureExt;
 use quorate_client::wire::socket::{Hello, SocketAnswer};
-use quorate_state_machine::apply::SendAnswer;
+use quorate_state_machine::apply::SendResponse;
 use quorate_state_machine::{Caller, Envelope, Position, SendMessages, SpaceId};
 use tokio::sync::SemaphorePermit;
 
 use super::ROUTE;
-use super::frame::{self, Ask, Frame, Send, Unread};
+use super::frame::{self, Frame, FrameRequest, RejectedFrame, SendRequest};
 use crate::app::App;
 use crate::budget::{LARGE_BYTES, Share};
-use crate::front::{self, Noted};
-use crate::long_work::aside_if;
-use crate::places::{Class, Place};
+use crate::front::{self, AccessLog};
+use crate::long_work::block_in_place_if;
+use crate::places::{Class, Permit};
 use crate::problem::Problem;
 use crate::rate_key::RateKey;
 use crate::replica::WriteOptions;
@@ -25,7 +25,7 @@ use crate::request::deadline_within;
 use crate::{body, sending};
 
 /// The caller of a WebSocket, and the socket's request id for logging.
-pub(crate) struct Session {
+pub(crate) struct SocketSession {
     pub(crate) app: Arc<App>,
     pub(crate) caller: Caller,
     /// The key for the rate limit. `None` for root.
@@ -44,33 +44,33 @@ pub(super) enum Admitted {
         /// The users whose presence events the client wants.
         watches: Vec<String>,
     },
-    Work(Box<Work>),
+    Work(Box<InFlightRequest>),
     Answer(Box<SocketAnswer>),
 }
 
 /// A request in progress, with the memory share and the permit that it holds.
-pub(super) struct Work {
+pub(super) struct InFlightRequest {
     id: String,
     method: &'static str,
     envelope: Envelope,
     options: WriteOptions,
-    begun: Instant,
+    started_at: Instant,
     /// The size of the request's frame.
     pub(super) bytes: usize,
     _share: Share,
-    _place: Place,
+    _permit: Permit,
 }
 
 /// The response to a finished request, with the size of the request's frame.
-pub(super) struct Answered {
+pub(super) struct FinishedRequest {
     pub(super) answer: SocketAnswer,
     pub(super) bytes: usize,
 }
 
 /// The method label in logs and metrics for frames whose type is not known.
-const NO_METHOD: &str = "other";
+const UNKNOWN_METHOD: &str = "other";
 
-impl Session {
+impl SocketSession {
     /// Returns the first frame for the client, with the node's status and the socket's limits.
     pub(super) fn hello(&self) -> SocketAnswer {
         let (status, limits) = (self.app.replica.status(), &self.app.limits);
@@ -88,15 +88,15 @@ impl Session {
     pub(super) async fn admit(&self, text: &str) -> Admitted {
         let (begun, is_large) = (Instant::now(), text.len() > LARGE_BYTES);
         let prepared = self.prepare(text).await;
-        let admitted = aside_if(is_large, || {
-            let (share, _turn) = prepared.map_err(|problem| Unread {
+        let admitted = block_in_place_if(is_large, || {
+            let (share, _turn) = prepared.map_err(|problem| RejectedFrame {
                 id: frame::id_of(text),
                 problem,
             })?;
             self.try_admit(text, share, begun)
         });
-        admitted.unwrap_or_else(|Unread { id, problem }| {
-            let answer = self.refusal(id, problem, NO_METHOD, begun);
+        admitted.unwrap_or_else(|RejectedFrame { id, problem }| {
+            let answer = self.refusal(id, problem, UNKNOWN_METHOD, begun);
             Admitted::Answer(Box::new(answer))
         })
     }
@@ -104,7 +104,7 @@ impl Session {
     /// Runs the checks that precede parsing. For a large frame, also takes a memory share and a processing permit.
     async fn prepare(&self, text: &str) -> Result<(Share, Option<SemaphorePermit<'_>>), Problem> {
         front::check_rate(&self.app, self.rate_key.as_ref())?;
-        self.app.places.look(Class::Write)?;
+        self.app.concurrency.check_capacity(Class::Write)?;
         let bytes = body::expanded_bytes(text.as_bytes(), &self.app.limits);
         if bytes <= LARGE_BYTES {
             return Ok((Share::default(), None));
@@ -113,24 +113,30 @@ impl Session {
         self.app.bodies.grow_expanded(&mut share, bytes, &self.app.limits)?;
         Ok((
             share,
-            self.app.turns.take(text.len(), self.app.limits.request_timeout).await?,
+            self.app
+                .long_work
+                .acquire_for_body(text.len(), self.app.limits.request_timeout)
+                .await?,
         ))
     }
 
-    fn try_admit(&self, text: &str, mut share: Share, begun: Instant) -> Result<Admitted, Unread> {
-        let Frame { id, ask } = Frame::read(text)?;
+    fn try_admit(&self, text: &str, mut share: Share, begun: Instant) -> Result<Admitted, RejectedFrame> {
+        let Frame { id, request: ask } = Frame::parse(text)?;
         let send = match ask {
-            Ask::Ping => return Ok(Admitted::Answer(Box::new(SocketAnswer::Pong { id }))),
-            Ask::Follow(position, watches) => return Ok(Admitted::Follow { id, position, watches }),
-            Ask::Send(send) => send,
+            FrameRequest::Ping => return Ok(Admitted::Answer(Box::new(SocketAnswer::Pong { id }))),
+            FrameRequest::Follow(position, watches) => return Ok(Admitted::Follow { id, position, watches }),
+            FrameRequest::Send(send) => send,
         };
-        let room = (self.app.bodies.grow(&mut share, text.len()))
-            .and_then(|()| self.app.places.take(Class::Write, self.limited_caller.as_ref()));
+        let room = (self.app.bodies.grow(&mut share, text.len())).and_then(|()| {
+            self.app
+                .concurrency
+                .try_acquire(Class::Write, self.limited_caller.as_ref())
+        });
         let place = match room {
             Ok(place) => place,
-            Err(problem) => return Err(Unread { id: Some(id), problem }),
+            Err(problem) => return Err(RejectedFrame { id: Some(id), problem }),
         };
-        let Send {
+        let SendRequest {
             command,
             conditions,
             idempotency,
@@ -140,7 +146,7 @@ impl Session {
             true => "send_batch",
             false => "send",
         };
-        Ok(Admitted::Work(Box::new(Work {
+        Ok(Admitted::Work(Box::new(InFlightRequest {
             method,
             envelope: Envelope {
                 space: SpaceId::MAIN,
@@ -155,15 +161,15 @@ impl Session {
                 deadline: deadline_within(timeout.unwrap_or(self.app.limits.request_timeout)),
                 redirect: false,
             },
-            begun,
+            started_at: begun,
             bytes: text.len(),
             _share: share,
-            _place: place,
+            _permit: place,
         })))
     }
 
     /// Refuses a `follow` frame while another feed is still starting.
-    pub(super) fn refuse_second(&self, id: String) -> SocketAnswer {
+    pub(super) fn refuse_second_follow(&self, id: String) -> SocketAnswer {
         let problem = Problem::bad_request("wait for the response to the previous follow frame");
         self.refusal(Some(id), problem, "follow", Instant::now())
     }
@@ -171,20 +177,20 @@ impl Session {
     /// Refuses a binary frame.
     pub(super) fn refuse_binary(&self) -> SocketAnswer {
         let problem = Problem::bad_request("binary frames are not supported: send JSON in a text frame");
-        self.refusal(None, problem, NO_METHOD, Instant::now())
+        self.refusal(None, problem, UNKNOWN_METHOD, Instant::now())
     }
 
     /// Proposes the command and returns the response. A panic fails only this request, not the others on the socket.
-    pub(super) async fn perform(self: Arc<Self>, work: Box<Work>) -> Answered {
-        let Work {
+    pub(super) async fn perform(self: Arc<Self>, work: Box<InFlightRequest>) -> FinishedRequest {
+        let InFlightRequest {
             id,
             method,
             envelope,
             options,
-            begun,
+            started_at: begun,
             bytes,
             _share,
-            _place,
+            _permit: _place,
         } = *work;
         let performed = AssertUnwindSafe(self.propose(&id, envelope, options))
             .catch_unwind()
@@ -197,29 +203,29 @@ impl Session {
         });
         let answer = match answer {
             Ok(answer) => {
-                self.note(Some(&id), method, 201, begun);
+                self.log_access(Some(&id), method, 201, begun);
                 answer
             }
             Err(problem) => self.refusal(Some(id), problem, method, begun),
         };
-        Answered { answer, bytes }
+        FinishedRequest { answer, bytes }
     }
 
     async fn propose(&self, id: &str, envelope: Envelope, options: WriteOptions) -> Result<SocketAnswer, Problem> {
         let committed = self.app.propose(envelope, options, ROUTE).await?;
-        let committed = committed.answering::<SendMessages>()?;
+        let committed = committed.into_typed::<SendMessages>()?;
         let (id, position) = (id.to_owned(), committed.position.to_string());
         let replayed = committed.replayed;
-        Ok(match &committed.done {
-            SendAnswer::One(sent) => SocketAnswer::Sent {
+        Ok(match &committed.result {
+            SendResponse::One(sent) => SocketAnswer::Sent {
                 id,
-                sent: sending::sent(sent),
+                sent: sending::render_sent(sent),
                 position,
                 replayed,
             },
-            SendAnswer::Batch(sent) => SocketAnswer::SentBatch {
+            SendResponse::Batch(sent) => SocketAnswer::SentBatch {
                 id,
-                sent: sending::sent_batch(sent),
+                sent: sending::render_sent_batch(sent),
                 position,
                 replayed,
             },
@@ -233,8 +239,8 @@ impl Session {
         method: &'static str,
         begun: Instant,
     ) -> SocketAnswer {
-        let said = problem.into_answer(&self.request_id_of(id.as_deref()));
-        self.note(id.as_deref(), method, said.problem.problem.status, begun);
+        let said = problem.into_socket_error(&self.request_id_of(id.as_deref()));
+        self.log_access(id.as_deref(), method, said.problem.problem.status, begun);
         SocketAnswer::Error {
             id,
             problem: said.problem,
@@ -250,8 +256,8 @@ impl Session {
         }
     }
 
-    fn note(&self, id: Option<&str>, method: &'static str, status: u16, begun: Instant) {
-        let noted = Noted {
+    fn log_access(&self, id: Option<&str>, method: &'static str, status: u16, begun: Instant) {
+        let noted = AccessLog {
             route: ROUTE,
             method,
             status,
@@ -262,7 +268,7 @@ impl Session {
             Caller::User(user) => user,
             Caller::Session(_) => "(token)",
         };
-        noted.note(
+        noted.record(
             &self.app,
             format_args!("{}/{}", self.request_id, id.unwrap_or("-")),
             caller,

@@ -9,12 +9,12 @@ use rustls::sign::CertifiedKey;
 use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 
-use super::live::{Made, now_s};
+use super::live::{Loaded, now_s};
 use crate::address::authority;
 
 /// The details of a certificate that the node needs in addition to the checks of the TLS library.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Facts {
+pub struct CertificateInfo {
     /// The start of the validity period. All times here are in seconds since 1970.
     pub begins_s: i64,
     pub expires_s: i64,
@@ -22,9 +22,9 @@ pub struct Facts {
     pub hosts: Vec<String>,
 }
 
-impl Facts {
+impl CertificateInfo {
     /// Returns why the certificate is not valid at `now_s`, or `None` if it is valid.
-    fn flaw_at(&self, now_s: i64) -> Option<String> {
+    fn validity_error(&self, now_s: i64) -> Option<String> {
         if now_s < self.begins_s {
             return Some("the certificate is not valid yet: is a clock wrong?".to_owned());
         }
@@ -36,7 +36,7 @@ impl Facts {
 ///
 /// # Errors
 /// Fails if the certificate cannot be parsed.
-pub fn facts(certificate: &CertificateDer<'_>) -> Result<Facts, String> {
+pub fn certificate_info(certificate: &CertificateDer<'_>) -> Result<CertificateInfo, String> {
     let damaged = |error: &dyn std::fmt::Display| format!("the certificate is damaged: {error}");
     let (_, parsed) = parse_x509_certificate(certificate).map_err(|error| damaged(&error))?;
     let names = parsed.subject_alternative_name().map_err(|error| damaged(&error))?;
@@ -45,7 +45,7 @@ pub fn facts(certificate: &CertificateDer<'_>) -> Result<Facts, String> {
         GeneralName::DNSName(host) => Some(host.to_ascii_lowercase()),
         _ => None,
     });
-    Ok(Facts {
+    Ok(CertificateInfo {
         begins_s: parsed.validity().not_before.timestamp(),
         expires_s: parsed.validity().not_after.timestamp(),
         hosts: hosts.collect(),
@@ -56,11 +56,11 @@ pub fn facts(certificate: &CertificateDer<'_>) -> Result<Facts, String> {
 ///
 /// # Errors
 /// Fails like [`facts`], or if the chain is empty.
-pub fn facts_of_chain(chain: &[CertificateDer<'_>]) -> Result<Facts, String> {
-    let all = chain.iter().map(facts).collect::<Result<Vec<_>, _>>()?;
+pub fn chain_info(chain: &[CertificateDer<'_>]) -> Result<CertificateInfo, String> {
+    let all = chain.iter().map(certificate_info).collect::<Result<Vec<_>, _>>()?;
     let expires_s = all.iter().map(|facts| facts.expires_s).min();
     let first = all.into_iter().next().ok_or("there is no certificate")?;
-    Ok(Facts {
+    Ok(CertificateInfo {
         expires_s: expires_s.unwrap_or(first.expires_s),
         ..first
     })
@@ -70,12 +70,12 @@ pub fn facts_of_chain(chain: &[CertificateDer<'_>]) -> Result<Facts, String> {
 ///
 /// # Errors
 /// Fails like [`certified`] and [`facts`].
-pub fn for_clients(cert: &[u8], key: &[u8]) -> Result<Made<CertifiedKey>, String> {
-    let value = certified(cert, key)?;
-    Ok(Made {
-        expires_s: facts_of_chain(&value.cert)?.expires_s,
+pub fn load_client_port_certificate(cert: &[u8], key: &[u8]) -> Result<Loaded<CertifiedKey>, String> {
+    let value = certified_key(cert, key)?;
+    Ok(Loaded {
+        expires_s: chain_info(&value.cert)?.expires_s,
         // Check only the first certificate's dates, because a client may trust it without the rest of the chain.
-        flaw: facts(&value.cert[0])?.flaw_at(now_s()),
+        flaw: certificate_info(&value.cert[0])?.validity_error(now_s()),
         value,
     })
 }
@@ -100,7 +100,7 @@ pub fn check_host(certificate: &CertifiedKey, client_url: &str) -> Result<(), St
 ///
 /// # Errors
 /// Fails with a message that says which file is invalid and why, or that the key does not match the certificate.
-pub fn certified(cert: &[u8], key: &[u8]) -> Result<CertifiedKey, String> {
+pub fn certified_key(cert: &[u8], key: &[u8]) -> Result<CertifiedKey, String> {
     let chain = pem::certificates(cert).map_err(|why| format!("the certificate file: {why}"))?;
     let key = pem::private_key(key).map_err(|why| format!("the key file: {why}"))?;
     let of = |chain| CertifiedKey::from_der(chain, key.clone_key(), &provider());

@@ -17,8 +17,11 @@ use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
-use super::{FIRST_BYTE, KeyFiles, Live, Made, TlsMetrics, check_host, for_clients, part};
-use crate::stall::WatchedWrites;
+use super::{
+    HANDSHAKE_RECORD_TYPE, KeyFiles, Loaded, Reloading, TlsMetrics, check_host, close_gracefully,
+    load_client_port_certificate,
+};
+use crate::stall::StallTimeout;
 
 /// The maximum response bytes, plain or encrypted, that are buffered until the client reads them. This is two TLS
 /// records, and it bounds the extra memory that a slow reader uses.
@@ -34,20 +37,20 @@ pub struct ServerTls {
     /// Limits how many handshakes run their CPU-bound part (some tenths of a millisecond) at once, with one permit per
     /// runtime thread. After a failover, thousands of clients reconnect together. They queue here, so that requests and
     /// Raft can run in between.
-    computing: Semaphore,
+    handshake_permits: Semaphore,
     metrics: TlsMetrics,
 }
 
 /// A connection to a client, encrypted or not.
-pub(crate) type Line = Either<WatchedWrites<TcpStream>, Box<TlsStream<WatchedWrites<TcpStream>>>>;
+pub(crate) type ClientStream = Either<StallTimeout<TcpStream>, Box<TlsStream<StallTimeout<TcpStream>>>>;
 
 /// The reason why a connection was refused, as a metric label.
 pub(crate) struct Refused(pub(crate) &'static str);
 
 #[derive(Debug)]
-struct Current(Arc<Live<CertifiedKey>>);
+struct CertResolver(Arc<Reloading<CertifiedKey>>);
 
-impl ResolvesServerCert for Current {
+impl ResolvesServerCert for CertResolver {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.0.get())
     }
@@ -62,7 +65,9 @@ impl ServerTls {
     /// # Panics
     /// Panics if called outside a Tokio runtime.
     pub fn open(files: &KeyFiles, optional: bool, metrics: TlsMetrics) -> Result<Self, String> {
-        Self::open_with(files, optional, metrics, |files| for_clients(&files[0], &files[1]))
+        Self::open_with(files, optional, metrics, |files| {
+            load_client_port_certificate(&files[0], &files[1])
+        })
     }
 
     /// Works like `open`, but also checks the host in `client_url`. A certificate that covers this host is never
@@ -72,10 +77,15 @@ impl ServerTls {
     ///
     /// # Errors
     /// The same as for [`ServerTls::open`].
-    pub fn open_at(client_url: &str, files: &KeyFiles, optional: bool, metrics: TlsMetrics) -> Result<Self, String> {
+    pub fn open_for_url(
+        client_url: &str,
+        files: &KeyFiles,
+        optional: bool,
+        metrics: TlsMetrics,
+    ) -> Result<Self, String> {
         let (client_url, has_had_host) = (client_url.to_owned(), AtomicBool::new(false));
         Self::open_with(files, optional, metrics, move |files| {
-            let mut made = for_clients(&files[0], &files[1])?;
+            let mut made = load_client_port_certificate(&files[0], &files[1])?;
             if made.flaw.is_none() {
                 match check_host(&made.value, &client_url) {
                     Ok(()) => has_had_host.store(true, Ordering::Relaxed),
@@ -91,17 +101,17 @@ impl ServerTls {
         files: &KeyFiles,
         optional: bool,
         metrics: TlsMetrics,
-        make: impl Fn(&[Vec<u8>]) -> Result<Made<CertifiedKey>, String> + Send + Sync + 'static,
+        make: impl Fn(&[Vec<u8>]) -> Result<Loaded<CertifiedKey>, String> + Send + Sync + 'static,
     ) -> Result<Self, String> {
         let paths = vec![files.cert.clone(), files.key.clone()];
-        let certificate = Live::open(PORT, paths, metrics.clone(), make)?;
+        let certificate = Reloading::open(PORT, paths, metrics.clone(), make)?;
         certificate.keep_current()?;
         let failed = |error: rustls::Error| error.to_string();
         let mut config = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .map_err(failed)?
             .with_no_client_auth()
-            .with_cert_resolver(Arc::new(Current(certificate)));
+            .with_cert_resolver(Arc::new(CertResolver(certificate)));
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         // Use session tickets, so that the client stores the resumption state and the node needs no memory for it.
         config.ticketer = Ticketer::new().map_err(failed)?;
@@ -109,7 +119,7 @@ impl ServerTls {
         Ok(Self {
             config: Arc::new(config),
             optional,
-            computing: Semaphore::new(Handle::current().metrics().num_workers()),
+            handshake_permits: Semaphore::new(Handle::current().metrics().num_workers()),
             metrics,
         })
     }
@@ -119,13 +129,13 @@ impl ServerTls {
     }
 
     /// Detects whether the client uses TLS and, if so, completes the handshake. The caller must apply a time-out.
-    pub(crate) async fn receive(&self, socket: WatchedWrites<TcpStream>) -> Result<Line, Refused> {
+    pub(crate) async fn accept(&self, socket: StallTimeout<TcpStream>) -> Result<ClientStream, Refused> {
         let mut first = [0];
         match socket.get_ref().peek(&mut first).await {
             Ok(1) => {}
             _ => return Err(Refused("tls_failed")),
         }
-        if first[0] != FIRST_BYTE {
+        if first[0] != HANDSHAKE_RECORD_TYPE {
             return match self.optional {
                 true => {
                     self.metrics.count_plain(PORT);
@@ -146,7 +156,11 @@ impl ServerTls {
             .await
             .map_err(failed)?;
         let accepted = {
-            let _turn = self.computing.acquire().await.expect("nobody closes the semaphore");
+            let _turn = self
+                .handshake_permits
+                .acquire()
+                .await
+                .expect("nobody closes the semaphore");
             // Let other ready tasks run first. The permit stays held, which holds back further handshakes.
             tokio::task::yield_now().await;
             begun.into_stream_with(Arc::clone(&self.config), |session| {
@@ -156,7 +170,7 @@ impl ServerTls {
         match accepted.into_fallible().await {
             Ok(stream) => Ok(Either::Right(Box::new(stream))),
             Err((error, socket)) => {
-                part(socket).await;
+                close_gracefully(socket).await;
                 Err(failed(error))
             }
         }
@@ -164,7 +178,7 @@ impl ServerTls {
 }
 
 /// Sends a plain HTTP 400 that explains the problem to a client that does not use TLS.
-async fn refuse_plain(mut socket: WatchedWrites<TcpStream>) {
+async fn refuse_plain(mut socket: StallTimeout<TcpStream>) {
     let problem = Problem {
         type_: "about:blank".to_owned(),
         title: "Bad Request".to_owned(),
@@ -182,6 +196,6 @@ async fn refuse_plain(mut socket: WatchedWrites<TcpStream>) {
         body.len()
     );
     if socket.write_all(answer.as_bytes()).await.is_ok() {
-        part(socket).await;
+        close_gracefully(socket).await;
     }
 }

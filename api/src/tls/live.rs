@@ -13,17 +13,17 @@ use xxhash_rust::xxh3::Xxh3;
 use super::TlsMetrics;
 
 /// The polling interval. A poll is cheap, because it reads at most three small files, usually from the page cache.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of polls that must see the same unusable files before a warning is logged. Tools replace a certificate
 /// and its key one after the other, so a single bad poll is normal.
-const LOOKS_BEFORE_WARNING: u32 = 2;
+const POLLS_BEFORE_WARNING: u32 = 2;
 /// A certificate that expires within this many seconds causes a daily warning.
-pub const ENDS_SOON_S: i64 = 14 * DAY_S;
+pub const EXPIRY_WARNING_S: i64 = 14 * DAY_S;
 const DAY_S: i64 = 24 * 3600;
-const SAY_AGAIN: Duration = Duration::from_secs(24 * 3600);
+const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// A value that was built from the contents of files.
-pub struct Made<T> {
+pub struct Loaded<T> {
     pub value: T,
     /// The expiry time, in seconds since 1970.
     pub expires_s: i64,
@@ -32,33 +32,33 @@ pub struct Made<T> {
     pub flaw: Option<String>,
 }
 
-type Make<T> = dyn Fn(&[Vec<u8>]) -> Result<Made<T>, String> + Send + Sync;
+type Load<T> = dyn Fn(&[Vec<u8>]) -> Result<Loaded<T>, String> + Send + Sync;
 
 type OnChange<T> = dyn Fn(&T) + Send + Sync;
 
-pub struct Live<T> {
+pub struct Reloading<T> {
     /// The port label for logs and metrics.
     port: &'static str,
     files: Vec<PathBuf>,
-    make: Box<Make<T>>,
+    load: Box<Load<T>>,
     /// The value in use. The lock is held only to clone or replace it, never across an await.
     current: RwLock<Arc<T>>,
     /// The state of the polling thread.
-    seen: Mutex<Seen>,
+    poll_state: Mutex<PollState>,
     metrics: TlsMetrics,
     on_change: OnceLock<Box<OnChange<T>>>,
 }
 
-struct Seen {
+struct PollState {
     /// The hash of the file contents in use. A hash avoids keeping a second copy of the key.
-    used: u128,
+    current_hash: u128,
     /// The hash of the last unusable contents, and the number of polls that saw them.
-    doubted: Option<(u128, u32)>,
+    unusable: Option<(u128, u32)>,
     expires_s: i64,
-    warned: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
-impl<T> std::fmt::Debug for Live<T> {
+impl<T> std::fmt::Debug for Reloading<T> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Live")
             .field("files", &self.files)
@@ -66,7 +66,7 @@ impl<T> std::fmt::Debug for Live<T> {
     }
 }
 
-impl<T: Send + Sync + 'static> Live<T> {
+impl<T: Send + Sync + 'static> Reloading<T> {
     /// Reads the files and builds the first value. `make` receives the contents in the order of `files`.
     ///
     /// # Errors
@@ -75,10 +75,10 @@ impl<T: Send + Sync + 'static> Live<T> {
         port: &'static str,
         files: Vec<PathBuf>,
         metrics: TlsMetrics,
-        make: impl Fn(&[Vec<u8>]) -> Result<Made<T>, String> + Send + Sync + 'static,
+        make: impl Fn(&[Vec<u8>]) -> Result<Loaded<T>, String> + Send + Sync + 'static,
     ) -> Result<Arc<Self>, String> {
         let contents = read(&files)?;
-        let Made { value, expires_s, flaw } = make(&contents).map_err(|why| format!("{}: {why}", listed(&files)))?;
+        let Loaded { value, expires_s, flaw } = make(&contents).map_err(|why| format!("{}: {why}", listed(&files)))?;
         if let Some(why) = flaw {
             tracing::error!(
                 port,
@@ -91,13 +91,13 @@ impl<T: Send + Sync + 'static> Live<T> {
         metrics.rejected.with_label_values(&[port]).set(0);
         Ok(Arc::new(Self {
             port,
-            make: Box::new(make),
+            load: Box::new(make),
             current: RwLock::new(Arc::new(value)),
-            seen: Mutex::new(Seen {
-                used: hash(&Ok(contents)),
-                doubted: None,
+            poll_state: Mutex::new(PollState {
+                current_hash: hash(&Ok(contents)),
+                unusable: None,
                 expires_s,
-                warned: None,
+                warned_at: None,
             }),
             files,
             metrics,
@@ -105,7 +105,7 @@ impl<T: Send + Sync + 'static> Live<T> {
         }))
     }
 
-    /// Calls `show` with the current value, and again after each reload. Call this once, before [`Live::keep_current`].
+    /// Calls `show` with the current value, and again after each reload. Call this once, before [`Reloading::keep_current`].
     pub fn observe(&self, show: impl Fn(&T) + Send + Sync + 'static) {
         self.on_change.get_or_init(|| Box::new(show))(&self.get());
     }
@@ -125,9 +125,9 @@ impl<T: Send + Sync + 'static> Live<T> {
         let this = Arc::downgrade(self);
         let work = move || {
             while let Some(live) = this.upgrade() {
-                live.look();
+                live.poll();
                 drop(live);
-                std::thread::sleep(LOOK_EVERY);
+                std::thread::sleep(POLL_INTERVAL);
             }
         };
         let thread = std::thread::Builder::new().name("tls-files".to_owned()).spawn(work);
@@ -137,21 +137,21 @@ impl<T: Send + Sync + 'static> Live<T> {
     }
 
     /// Builds a value from the new contents. Fails if it must not replace the value in use.
-    fn renewal(&self, contents: &[Vec<u8>]) -> Result<Made<T>, String> {
-        let made = (self.make)(contents)?;
+    fn renewal(&self, contents: &[Vec<u8>]) -> Result<Loaded<T>, String> {
+        let made = (self.load)(contents)?;
         match made.flaw {
             Some(why) => Err(why),
             None => Ok(made),
         }
     }
 
-    fn look(&self) {
-        let mut seen = self.seen.lock().expect("nothing panics while it holds the lock");
+    fn poll(&self) {
+        let mut seen = self.poll_state.lock().expect("nothing panics while it holds the lock");
         let contents = read(&self.files);
         let hash = hash(&contents);
-        if hash == seen.used {
-            if seen.doubted.take().is_some() {
-                self.reject(0);
+        if hash == seen.current_hash {
+            if seen.unusable.take().is_some() {
+                self.set_rejected(0);
             }
         } else {
             // Retry at every poll, even with the same contents, because a certificate that is not valid yet may become
@@ -159,14 +159,14 @@ impl<T: Send + Sync + 'static> Live<T> {
             match contents.and_then(|contents| self.renewal(&contents)) {
                 Ok(made) => {
                     *self.current.write().expect("nothing panics while it holds the lock") = Arc::new(made.value);
-                    *seen = Seen {
-                        used: hash,
-                        doubted: None,
+                    *seen = PollState {
+                        current_hash: hash,
+                        unusable: None,
                         expires_s: made.expires_s,
-                        warned: None,
+                        warned_at: None,
                     };
                     self.metrics.expires.with_label_values(&[self.port]).set(made.expires_s);
-                    self.reject(0);
+                    self.set_rejected(0);
                     if let Some(show) = self.on_change.get() {
                         show(&self.get());
                     }
@@ -177,13 +177,13 @@ impl<T: Send + Sync + 'static> Live<T> {
                     );
                 }
                 Err(why) => {
-                    let looks = match seen.doubted {
+                    let looks = match seen.unusable {
                         Some((doubted, looks)) if doubted == hash => looks.saturating_add(1),
                         _ => 1,
                     };
-                    seen.doubted = Some((hash, looks));
-                    if looks == LOOKS_BEFORE_WARNING {
-                        self.reject(1);
+                    seen.unusable = Some((hash, looks));
+                    if looks == POLLS_BEFORE_WARNING {
+                        self.set_rejected(1);
                         tracing::warn!(
                             port = self.port,
                             files = listed(&self.files),
@@ -194,9 +194,9 @@ impl<T: Send + Sync + 'static> Live<T> {
                 }
             }
         }
-        let ends_soon = seen.expires_s - now_s() < ENDS_SOON_S;
-        if ends_soon && seen.warned.is_none_or(|at| at.elapsed() >= SAY_AGAIN) {
-            seen.warned = Some(Instant::now());
+        let ends_soon = seen.expires_s - now_s() < EXPIRY_WARNING_S;
+        if ends_soon && seen.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            seen.warned_at = Some(Instant::now());
             tracing::warn!(
                 port = self.port,
                 files = listed(&self.files),
@@ -206,7 +206,7 @@ impl<T: Send + Sync + 'static> Live<T> {
         }
     }
 
-    fn reject(&self, rejected: i64) {
+    fn set_rejected(&self, rejected: i64) {
         self.metrics.rejected.with_label_values(&[self.port]).set(rejected);
     }
 }
@@ -251,41 +251,41 @@ mod tests {
 
     use super::*;
 
-    struct Bench {
+    struct Fixture {
         dir: tempfile::TempDir,
-        live: Arc<Live<String>>,
+        live: Arc<Reloading<String>>,
         is_noon: Arc<AtomicBool>,
     }
 
     /// Watches a file `a`, which must hold an expiry time and a value. The value `late` is valid only once `is_noon` is
     /// set.
-    fn bench() -> Bench {
+    fn fixture() -> Fixture {
         let dir = tempfile::tempdir().unwrap();
         let is_noon = Arc::new(AtomicBool::new(false));
         let clock = Arc::clone(&is_noon);
         std::fs::write(dir.path().join("a"), "9000000000 one").unwrap();
-        let live = Live::open(
+        let live = Reloading::open(
             "client",
             vec![dir.path().join("a")],
             TlsMetrics::new(&Registry::new()),
             move |files| {
                 let text = String::from_utf8_lossy(&files[0]).into_owned();
                 let (expires, value) = text.split_once(' ').ok_or("half-written")?;
-                Ok(Made {
+                Ok(Loaded {
                     value: value.to_owned(),
                     expires_s: expires.parse().map_err(|_| "no number")?,
                     flaw: (value == "late" && !clock.load(Ordering::Relaxed)).then(|| "it is too early".to_owned()),
                 })
             },
         );
-        Bench {
+        Fixture {
             dir,
             live: live.unwrap(),
             is_noon,
         }
     }
 
-    impl Bench {
+    impl Fixture {
         fn state(&self) -> (String, i64, i64) {
             let of = |gauge: &prometheus::IntGaugeVec| gauge.with_label_values(&["client"]).get();
             let metrics = &self.live.metrics;
@@ -294,63 +294,67 @@ mod tests {
     }
 
     #[test]
-    fn a_file_may_be_written_renamed_or_linked_anew() {
-        let bench = bench();
+    fn overwriting_renaming_and_relinking_all_reload() {
+        let bench = fixture();
         let (a, b) = (bench.dir.path().join("a"), bench.dir.path().join("b"));
         std::fs::write(&a, "9000000001 two").unwrap();
-        bench.live.look();
+        bench.live.poll();
         assert_eq!(bench.state(), ("two".to_owned(), 9_000_000_001, 0));
         std::fs::write(&b, "9000000002 three").unwrap();
         std::fs::rename(&b, &a).unwrap();
-        bench.live.look();
+        bench.live.poll();
         assert_eq!(bench.state().0, "three");
         std::fs::write(&b, "9000000003 four").unwrap();
         std::fs::remove_file(&a).unwrap();
         std::os::unix::fs::symlink(&b, &a).unwrap();
-        bench.live.look();
+        bench.live.poll();
         assert_eq!(bench.state().0, "four");
     }
 
     #[test]
-    fn what_cannot_be_used_changes_nothing_and_is_shown_if_it_stays() {
-        let bench = bench();
+    fn unusable_files_are_ignored_and_reported_if_they_persist() {
+        let bench = fixture();
         let a = bench.dir.path().join("a");
         std::fs::write(&a, "half").unwrap();
-        bench.live.look();
+        bench.live.poll();
         assert_eq!(
             bench.state(),
             ("one".to_owned(), 9_000_000_000, 0),
             "one bad poll is tolerated, because the file may be half-written"
         );
-        bench.live.look();
+        bench.live.poll();
         assert_eq!(bench.state(), ("one".to_owned(), 9_000_000_000, 1));
         std::fs::remove_file(&a).unwrap();
-        bench.live.look();
-        bench.live.look();
+        bench.live.poll();
+        bench.live.poll();
         assert_eq!(bench.state().2, 1);
         std::fs::write(&a, "9000000000 one").unwrap();
-        bench.live.look();
-        assert_eq!(bench.state(), ("one".to_owned(), 9_000_000_000, 0), "the file is restored");
+        bench.live.poll();
+        assert_eq!(
+            bench.state(),
+            ("one".to_owned(), 9_000_000_000, 0),
+            "the file is restored"
+        );
     }
 
     #[test]
-    fn what_others_refuse_replaces_nothing_until_they_would_take_it() {
-        let bench = bench();
+    fn a_certificate_is_loaded_only_once_it_is_valid() {
+        let bench = fixture();
         std::fs::write(bench.dir.path().join("a"), "9000000001 late").unwrap();
-        for _ in 0..2 * LOOKS_BEFORE_WARNING {
-            bench.live.look();
+        for _ in 0..2 * POLLS_BEFORE_WARNING {
+            bench.live.poll();
         }
         assert_eq!(bench.state(), ("one".to_owned(), 9_000_000_000, 1));
         bench.is_noon.store(true, Ordering::Relaxed);
-        bench.live.look();
+        bench.live.poll();
         assert_eq!(bench.state(), ("late".to_owned(), 9_000_000_001, 0));
     }
 
     #[test]
-    fn a_file_that_is_none_is_refused_at_the_start() {
+    fn an_unreadable_file_is_refused_at_startup() {
         let metrics = TlsMetrics::new(&Registry::new());
         let open = |path: &str| {
-            let opened = Live::<()>::open("client", vec![path.into()], metrics.clone(), |_| Err("unused".into()));
+            let opened = Reloading::<()>::open("client", vec![path.into()], metrics.clone(), |_| Err("unused".into()));
             opened.expect_err(path)
         };
         assert!(open("/nowhere/cert.pem").contains("/nowhere/cert.pem"));

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use quorate_api::replica::ReplicaError;
 use quorate_api::{Accounts, ApiConfig, RootToken};
-use quorate_state_machine::audit::{self, Deed, Record};
+use quorate_state_machine::audit::{self, AuditAction, Record};
 use quorate_state_machine::{Command, Epoch, KeepAudit, NoteAudit, Position, Revision, SpaceId};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::caller::{Node, Reply, in_time};
+use crate::caller::{Node, Reply, with_timeout};
 use crate::memory::MemoryReplica;
-use crate::sockets::{Served, read_to_end};
+use crate::sockets::{TestServer, read_to_end};
 use crate::stream::Stream;
 
 const ROOT_TOKEN: &str = "root-SECRET-0123456789-0123456789";
@@ -45,7 +45,7 @@ fn enable_audit_at(replica: &MemoryReplica) {
         node: 1,
         position: Some(START),
     };
-    replica.apply_at_once([begin.into()]);
+    replica.apply_as_root([begin.into()]);
 }
 
 fn records(node: &Node) -> Vec<Record> {
@@ -63,8 +63,8 @@ fn line(record: &Record) -> String {
 }
 
 /// Waits until the audit has a record of this action, then returns all such records as text.
-async fn wait_for_records(node: &Node, deed: Deed) -> Vec<String> {
-    let found = in_time(async {
+async fn wait_for_records(node: &Node, deed: AuditAction) -> Vec<String> {
+    let found = with_timeout(async {
         loop {
             let mut found = records(node);
             found.retain(|record| record.deed == deed);
@@ -93,7 +93,7 @@ async fn admin_and_den(node: &Node, admin: &str, members: &[&str]) -> String {
 async fn by(node: &Node, token: &str, method: &str, path: &str, body: Value) -> Reply {
     let headers = [("authorization", &*format!("Bearer {token}"))];
     match body {
-        Value::Null => node.ask(method, path, &headers).await,
+        Value::Null => node.send_empty(method, path, &headers).await,
         body => node.send(method, path, &headers, body.to_string()).await,
     }
 }
@@ -177,7 +177,7 @@ async fn the_audit_records_who_did_what_and_no_secret() {
         "user.sign_in Refused(Unauthenticated) by - []",
         "user.update Done by root [User(\"bob\"), UserRole(Admin), Fields([Password])]",
     ];
-    let all = in_time(async {
+    let all = with_timeout(async {
         loop {
             let all = records(&node);
             if all.len() >= expected.len() {
@@ -208,7 +208,7 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
     let bob = admin_and_den(&node, "bob", &[]).await;
     node.replica.fail_next_write(ReplicaError::NoLeader);
     by(&node, &bob, "GET", "/v1/rooms/den", Value::Null).await.expect(200);
-    in_time(async {
+    with_timeout(async {
         while node.replica.faults_left() > 0 {
             tokio::task::yield_now().await;
         }
@@ -218,7 +218,7 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
         .await
         .expect(204);
     assert_eq!(
-        wait_for_records(&node, Deed::ReadRoom).await,
+        wait_for_records(&node, AuditAction::ReadRoom).await,
         ["room.read Done by bob [Room(\"den\")]"]
     );
 }
@@ -226,7 +226,7 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
 /// Notes taken within a second of the previous note are batched, so the second one is still pending at shutdown.
 #[tokio::test]
 async fn shutdown_flushes_pending_audit_notes() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     enable_audit_at(&node.replica);
     let record_count = || records_at(&node.replica).len();
     for room in ["first", "second"] {
@@ -236,7 +236,7 @@ async fn shutdown_flushes_pending_audit_notes() {
         socket.write_all(head.as_bytes()).await.unwrap();
         let answer = read_to_end(&mut socket).await;
         assert!(answer.starts_with("HTTP/1.1 401 "), "{answer}");
-        in_time(async {
+        with_timeout(async {
             while record_count() == 0 {
                 tokio::task::yield_now().await;
             }
@@ -244,7 +244,7 @@ async fn shutdown_flushes_pending_audit_notes() {
         .await;
     }
     node.stop.cancel();
-    in_time(node.task).await.unwrap().unwrap();
+    with_timeout(node.task).await.unwrap().unwrap();
     assert_eq!(records_at(&node.replica).len(), 2);
 }
 
@@ -255,7 +255,7 @@ async fn a_change_of_the_cluster_waits_for_the_audit_until_its_deadline() {
     node.replica.hold(true);
     let root = format!("Bearer {ROOT_TOKEN}");
     let headers = [("authorization", &*root), ("request-timeout-ms", "100")];
-    let removed = in_time(node.ask("DELETE", "/v1/cluster/nodes/2", &headers));
+    let removed = with_timeout(node.send_empty("DELETE", "/v1/cluster/nodes/2", &headers));
     removed.await.expect(504);
 }
 
@@ -270,7 +270,7 @@ async fn a_stream_that_continues_by_admin_rights_is_audited() {
         .await
         .expect(204);
     assert_eq!(
-        wait_for_records(&node, Deed::ReadRoom).await,
+        wait_for_records(&node, AuditAction::ReadRoom).await,
         ["room.read Done by bob [Room(\"den\")]"]
     );
 }
@@ -278,13 +278,13 @@ async fn a_stream_that_continues_by_admin_rights_is_audited() {
 #[tokio::test]
 async fn a_search_in_the_rooms_of_others_is_audited() {
     for query in ["tea", "coffee&room=den"] {
-        let node = Node::furnished().await;
-        node.say("hall", &["tea"]).await;
-        node.say("den", &["tea"]).await;
+        let node = Node::with_fixtures().await;
+        node.send_messages("hall", &["tea"]).await;
+        node.send_messages("den", &["tea"]).await;
         enable_audit(&node);
         crate::search::page(&node, "root", query).await;
         assert_eq!(
-            wait_for_records(&node, Deed::ReadRoom).await,
+            wait_for_records(&node, AuditAction::ReadRoom).await,
             ["room.read Done by root [Room(\"den\")]"]
         );
     }
@@ -293,14 +293,14 @@ async fn a_search_in_the_rooms_of_others_is_audited() {
 /// With the audit off, the node does no look-ups for it and puts no client addresses into the log.
 #[tokio::test]
 async fn without_an_audit_nothing_is_noted() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let refused = async || {
-        let delete = node.ask("DELETE", "/v1/rooms/den", &[("x-quorate-user", "bob")]);
+        let delete = node.send_empty("DELETE", "/v1/rooms/den", &[("x-quorate-user", "bob")]);
         delete.await.expect(403);
     };
     node.get("/v1/rooms/den").await.expect(200);
     refused().await;
-    let delete = node.ask("DELETE", "/v1/rooms/hall", &[("x-request-id", "r-1")]);
+    let delete = node.send_empty("DELETE", "/v1/rooms/hall", &[("x-request-id", "r-1")]);
     delete.await.expect(204);
     let writes = || node.replica.writes.lock().unwrap();
     assert_eq!(writes().last().unwrap().0.request_id, "r-1");
@@ -308,7 +308,7 @@ async fn without_an_audit_nothing_is_noted() {
     // A pending note of the first refusal would be written before this note, or together with it.
     enable_audit(&node);
     refused().await;
-    wait_for_records(&node, Deed::DeleteRoom).await;
+    wait_for_records(&node, AuditAction::DeleteRoom).await;
     let writes = writes();
     let notes = writes.iter().filter_map(|(envelope, _)| match &envelope.command {
         Command::NoteAudit(NoteAudit { notes }) => Some(notes),

@@ -17,17 +17,17 @@ const MESSAGES: u64 = 12;
 /// Returns a node with a backlog in `hall`, and the position before that backlog. One catch-up read fills the memory
 /// share of a caller's streams.
 async fn with_backlog() -> (Node, String) {
-    let node = Node::furnished_with(limits(|limits| {
+    let node = Node::with_fixtures_and(limits(|limits| {
         limits.answers_bytes_max = 4 << 20;
         limits.slow_consumer_after = Duration::from_secs(3600);
     }))
     .await;
     for user in ["ann", "bob"] {
         let path = format!("/v1/rooms/hall/members/{user}");
-        node.ask("PUT", &path, &[]).await.expect(201);
+        node.send_empty("PUT", &path, &[]).await.expect(201);
     }
     let start = node.get("/v1/rooms/hall").await.header("x-quorate-position").to_owned();
-    node.say("hall", &["x".repeat(60_000).as_str(); MESSAGES as usize])
+    node.send_messages("hall", &["x".repeat(60_000).as_str(); MESSAGES as usize])
         .await;
     (node, start)
 }
@@ -52,14 +52,18 @@ async fn unread_streams_of_one_caller_wait_for_each_other_and_keep_nobody_else_w
             unread.push(Stream::open_locally(&node, &path, &ANN).await);
         }
         catches_up(Stream::open_locally(&node, &path, &BOB).await).await;
-        node.ask("GET", "/v1/rooms/hall/messages", &BOB).await.expect(200);
+        node.send_empty("GET", "/v1/rooms/hall/messages", &BOB)
+            .await
+            .expect(200);
 
         let sync = format!("/v1/sync?position={start}");
-        let waited = node.ask("GET", &sync, &[ANN[0], ("request-timeout-ms", "100")]).await;
+        let waited = node
+            .send_empty("GET", &sync, &[ANN[0], ("request-timeout-ms", "100")])
+            .await;
         assert_eq!(waited.json(), json!({"events": [], "position": start, "more": true}));
 
         join_all(unread.into_iter().map(catches_up)).await;
-        let synced = node.ask("GET", &sync, &ANN).await.json();
+        let synced = node.send_empty("GET", &sync, &ANN).await.json();
         assert_eq!(synced["events"].as_array().unwrap().len(), 5);
     }
 }
@@ -78,12 +82,19 @@ async fn a_stream_that_waits_for_budget_misses_nothing() {
 
     edit(&node, 1, "short").await;
     for stream in &mut current {
-        assert_eq!(stream.take(1).await[0].event, "edit", "small events need no share of the budget");
+        assert_eq!(
+            stream.take(1).await[0].event,
+            "edit",
+            "small events need no share of the budget"
+        );
     }
-    node.say("hall", &[&"y".repeat(60_000), "last"]).await;
+    node.send_messages("hall", &[&"y".repeat(60_000), "last"]).await;
     assert_eq!(other.take(3).await[2].data["text"], "last");
     for stream in current.iter_mut().chain([&mut behind]) {
-        assert!(stream.take(1).now_or_never().is_none(), "the stream waits for space in the budget");
+        assert!(
+            stream.take(1).now_or_never().is_none(),
+            "the stream waits for space in the budget"
+        );
     }
     drop(unread);
 
@@ -102,7 +113,7 @@ async fn a_stream_that_waits_for_budget_misses_nothing() {
 #[tokio::test]
 async fn a_small_backlog_needs_no_budget() {
     let (node, _) = with_backlog().await;
-    node.say("den", &["short"; 40]).await;
+    node.send_messages("den", &["short"; 40]).await;
     let page = request("GET", "/v1/rooms/hall/messages?after=0", &ANN, "");
     let _unread = node.router.clone().oneshot(page).await.unwrap();
     let mut stream = Stream::open(&node, "/v1/rooms/den/stream?after=0", &ANN).await;

@@ -33,20 +33,20 @@ impl Node {
     }
 
     pub(crate) fn with(config: ApiConfig) -> Self {
-        Self::over(MemoryReplica::new(), config)
+        Self::with_replica(MemoryReplica::new(), config)
     }
 
-    pub(crate) fn over(replica: Arc<MemoryReplica>, config: ApiConfig) -> Self {
+    pub(crate) fn with_replica(replica: Arc<MemoryReplica>, config: ApiConfig) -> Self {
         let router = router(replica.clone(), config);
         Self { replica, router }
     }
 
     /// Returns a node with the users ann and bob, the public room `hall`, and the group `den` with ann as its member.
-    pub(crate) async fn furnished() -> Self {
-        Self::furnished_with(ApiConfig::default()).await
+    pub(crate) async fn with_fixtures() -> Self {
+        Self::with_fixtures_and(ApiConfig::default()).await
     }
 
-    pub(crate) async fn furnished_with(config: ApiConfig) -> Self {
+    pub(crate) async fn with_fixtures_and(config: ApiConfig) -> Self {
         let node = Self::with(config);
         for user in ["ann", "bob"] {
             node.post("/v1/users", json!({ "user": user })).await.expect(201);
@@ -64,7 +64,7 @@ impl Node {
         let (method, path) = (request.method().clone(), request.uri().path().to_owned());
         let response = self.router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
-        let body = in_time(body.collect()).await.unwrap().to_bytes().to_vec();
+        let body = with_timeout(body.collect()).await.unwrap().to_bytes().to_vec();
         contract::check(method.as_str(), &path, parts.status.as_u16(), &parts.headers, &body).await;
         Reply {
             status: parts.status,
@@ -74,12 +74,12 @@ impl Node {
     }
 
     /// Sends a request with headers and no body.
-    pub(crate) async fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Reply {
+    pub(crate) async fn send_empty(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Reply {
         self.call(request(method, path, headers, Body::empty())).await
     }
 
     pub(crate) async fn get(&self, path: &str) -> Reply {
-        self.ask("GET", path, &[]).await
+        self.send_empty("GET", path, &[]).await
     }
 
     pub(crate) async fn send(
@@ -102,7 +102,7 @@ impl Node {
     }
 
     /// Sends the texts to the room, in order.
-    pub(crate) async fn say(&self, room: &str, texts: &[&str]) {
+    pub(crate) async fn send_messages(&self, room: &str, texts: &[&str]) {
         for text in texts {
             self.post(&format!("/v1/rooms/{room}/messages"), json!({ "text": text }))
                 .await
@@ -112,7 +112,7 @@ impl Node {
 }
 
 /// Awaits the future with a time-out, so that a test fails instead of hanging.
-pub(crate) async fn in_time<T>(what: impl Future<Output = T>) -> T {
+pub(crate) async fn with_timeout<T>(what: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(20), what)
         .await
         .expect("the future completes within 20 s")

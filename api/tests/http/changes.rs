@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::caller::{Node, in_time};
+use crate::caller::{Node, with_timeout};
 
 pub(crate) const ANN: (&str, &str) = ("x-quorate-user", "ann");
 pub(crate) const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
 pub(crate) async fn until(holds: impl AsyncFn() -> bool) {
-    in_time(async {
+    with_timeout(async {
         while !holds().await {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -18,14 +18,14 @@ pub(crate) async fn until(holds: impl AsyncFn() -> bool) {
     .await;
 }
 
-pub(crate) async fn is_measured(node: &Node, line: &str) -> bool {
+pub(crate) async fn has_metric(node: &Node, line: &str) -> bool {
     let metrics = node.get("/metrics").await.body;
     String::from_utf8_lossy(&metrics).lines().any(|it| it == line)
 }
 
 pub(crate) async fn until_waiting(node: &Node, polls: usize) {
     let line = format!("quorate_http_requests_in_flight{{class=\"waits\"}} {polls}");
-    until(async || is_measured(node, &line).await).await;
+    until(async || has_metric(node, &line).await).await;
 }
 
 pub(crate) async fn put(node: &Node, path: &str, body: Value) -> Value {
@@ -33,7 +33,7 @@ pub(crate) async fn put(node: &Node, path: &str, body: Value) -> Value {
 }
 
 /// Returns the value at this JSON pointer for each item of the list.
-pub(crate) fn each(list: &Value, pointer: &str) -> Vec<Value> {
+pub(crate) fn pluck(list: &Value, pointer: &str) -> Vec<Value> {
     let all = list.as_array().unwrap().iter();
     all.map(|it| it.pointer(pointer).cloned().unwrap_or_default()).collect()
 }
@@ -50,18 +50,20 @@ async fn now(node: &Node) -> String {
 
 #[tokio::test]
 async fn changes_come_in_order_with_their_present_content() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let from = now(&node).await;
-    node.say("hall", &["\"kept\"\n", "secret"]).await;
-    node.say("den", &["lost with its room"]).await;
-    node.ask("DELETE", "/v1/rooms/hall/messages/2", &[]).await.expect(204);
-    node.ask("DELETE", "/v1/rooms/den", &[]).await.expect(204);
+    node.send_messages("hall", &["\"kept\"\n", "secret"]).await;
+    node.send_messages("den", &["lost with its room"]).await;
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/2", &[])
+        .await
+        .expect(204);
+    node.send_empty("DELETE", "/v1/rooms/den", &[]).await.expect(204);
     let record = put(&node, "/v1/records/stock/tea", json!({"value": {"left": 12}})).await;
 
     let query = format!("position={from}&events=message,redact,room_deleted,record");
     let changes = &page(&node, &query).await["changes"];
     let events = ["message", "message", "message", "redact", "room_deleted", "record"];
-    assert_eq!(each(changes, "/event"), events);
+    assert_eq!(pluck(changes, "/event"), events);
     assert_eq!(changes[0]["room"], "hall");
     assert_eq!(changes[0]["data"], node.get("/v1/rooms/hall/messages/1").await.json());
     assert_eq!(
@@ -73,36 +75,36 @@ async fn changes_come_in_order_with_their_present_content() {
     assert_eq!((&changes[5]["data"], changes[5].get("room")), (&record, None));
 
     let of_hall = page(&node, &format!("position={from}&room=hall")).await;
-    assert_eq!(each(&of_hall["changes"], "/event"), ["message", "message", "redact"]);
+    assert_eq!(pluck(&of_hall["changes"], "/event"), ["message", "message", "redact"]);
     let users = page(&node, "position=start&events=user").await;
-    assert_eq!(each(&users["changes"], "/data/user"), ["ann", "bob"]);
+    assert_eq!(pluck(&users["changes"], "/data/user"), ["ann", "bob"]);
 }
 
 #[tokio::test]
 async fn a_page_may_end_inside_a_batch() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let messages: Vec<Value> = (0..1000).map(|_| json!({"text": "x"})).collect();
     let batch = json!({ "messages": messages });
     node.post("/v1/rooms/hall/messages/batch", batch).await.expect(201);
     let first = page(&node, "position=start&events=message&limit=999").await;
-    assert_eq!(each(&first["changes"], "/data/seq"), (1..1000).collect::<Vec<_>>());
+    assert_eq!(pluck(&first["changes"], "/data/seq"), (1..1000).collect::<Vec<_>>());
     assert_eq!(first["more"], true);
     let rest = page(&node, &format!("position={}", first["position"].as_str().unwrap())).await;
-    assert_eq!(each(&rest["changes"], "/data/seq"), [1000]);
+    assert_eq!(pluck(&rest["changes"], "/data/seq"), [1000]);
     assert_eq!(rest["more"], false);
 }
 
 #[tokio::test]
 async fn a_poll_ends_on_a_matching_change_a_time_out_or_shutdown() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let (woken, ()) = tokio::join!(page(&node, "wait_ms=60000&room=den"), async {
         until_waiting(&node, 1).await;
-        node.say("hall", &["unwanted"]).await;
-        node.say("den", &["wanted"]).await;
+        node.send_messages("hall", &["unwanted"]).await;
+        node.send_messages("den", &["wanted"]).await;
     });
-    assert_eq!(each(&woken["changes"], "/data/text"), ["wanted"]);
+    assert_eq!(pluck(&woken["changes"], "/data/text"), ["wanted"]);
     assert_eq!(page(&node, "wait_ms=30").await["changes"], json!([]));
-    let (ended, ()) = tokio::join!(in_time(page(&node, "wait_ms=60000")), async {
+    let (ended, ()) = tokio::join!(with_timeout(page(&node, "wait_ms=60000")), async {
         until_waiting(&node, 1).await;
         node.replica.shutting_down.cancel();
     });
@@ -111,11 +113,15 @@ async fn a_poll_ends_on_a_matching_change_a_time_out_or_shutdown() {
 
 #[tokio::test]
 async fn the_feed_needs_an_admin_or_service_and_valid_parameters() {
-    let node = Node::furnished().await;
-    node.ask("GET", "/v1/changes", &[ANN]).await.problem(403, "forbidden");
+    let node = Node::with_fixtures().await;
+    node.send_empty("GET", "/v1/changes", &[ANN])
+        .await
+        .problem(403, "forbidden");
     let role = r#"{"role":"service"}"#;
     node.send("PATCH", "/v1/users/ann", &[], role).await.expect(200);
-    node.ask("GET", "/v1/changes?limit=1000", &[ANN]).await.expect(200);
+    node.send_empty("GET", "/v1/changes?limit=1000", &[ANN])
+        .await
+        .expect(200);
     for query in [
         "limit=0",
         "limit=1001",

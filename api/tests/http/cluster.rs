@@ -2,11 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::replica::{AdminError, Change, ChangeKind, ChangeStep, NewNode, NodeHash, ReplicaError, Verification};
+use quorate_api::replica::{
+    AdminError, ChangeKind, ChangeStep, MembershipChange, NewNode, NodeHash, ReplicaError, Verification,
+};
 use serde_json::{Value, json};
 
 use crate::caller::{Node, Reply};
-use crate::memory::Asked;
+use crate::memory::AdminCall;
 
 const NODES: &str = "/v1/cluster/nodes";
 const TRANSFER: &str = "/v1/cluster/transfer";
@@ -30,9 +32,9 @@ fn node_four() -> Value {
     json!({"id": 4, "client_url": "http://127.0.0.1:7104", "peer_addr": "127.0.0.1:7204"})
 }
 
-fn asked(node: &Node) -> Vec<Asked> {
+fn asked(node: &Node) -> Vec<AdminCall> {
     let admin = node.replica.admin.lock().unwrap();
-    admin.asked.iter().map(|(asked, _)| asked.clone()).collect()
+    admin.calls.iter().map(|(asked, _)| asked.clone()).collect()
 }
 
 fn fail_next(node: &Node, error: AdminError) {
@@ -63,7 +65,7 @@ async fn a_node_is_added_or_replaces_another() {
     let change = node.post(NODES, body).await.expect(202).json();
     assert_eq!((&change["kind"], &change["replaces"]), (&json!("replace"), &json!(2)));
     let new = |replaces| {
-        Asked::Add(NewNode {
+        AdminCall::Add(NewNode {
             id: 4,
             client_url: "http://127.0.0.1:7104".to_owned(),
             peer_addr: "127.0.0.1:7204".to_owned(),
@@ -76,14 +78,14 @@ async fn a_node_is_added_or_replaces_another() {
 #[tokio::test]
 async fn a_node_is_removed() {
     let node = Node::new();
-    let reply = node.ask("DELETE", "/v1/cluster/nodes/2", &[]).await.expect(204);
+    let reply = node.send_empty("DELETE", "/v1/cluster/nodes/2", &[]).await.expect(204);
     assert!(reply.body.is_empty());
     // The API passes any number on to the cluster, even if no node has that id. It refuses only malformed ids.
-    node.ask("DELETE", "/v1/cluster/nodes/0", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/cluster/nodes/0", &[]).await.expect(204);
     for path in ["/v1/cluster/nodes/two", "/v1/cluster/nodes/-1", "/v1/cluster/nodes/1.5"] {
-        node.ask("DELETE", path, &[]).await.problem(400, "bad_request");
+        node.send_empty("DELETE", path, &[]).await.problem(400, "bad_request");
     }
-    assert_eq!(asked(&node), [Asked::Remove(2), Asked::Remove(0)]);
+    assert_eq!(asked(&node), [AdminCall::Remove(2), AdminCall::Remove(0)]);
 }
 
 #[tokio::test]
@@ -93,13 +95,17 @@ async fn leadership_is_transferred_with_or_without_a_target() {
     assert_eq!(reply.json(), json!({"leader": 2}));
     for reply in [
         node.post(TRANSFER, json!({})).await,
-        node.ask("POST", TRANSFER, &[]).await,
+        node.send_empty("POST", TRANSFER, &[]).await,
     ] {
         assert_eq!(reply.expect(200).json(), json!({"leader": 3}));
     }
     assert_eq!(
         asked(&node),
-        [Asked::Transfer(Some(2)), Asked::Transfer(None), Asked::Transfer(None)]
+        [
+            AdminCall::Transfer(Some(2)),
+            AdminCall::Transfer(None),
+            AdminCall::Transfer(None)
+        ]
     );
 }
 
@@ -108,11 +114,11 @@ async fn a_snapshot_is_begun() {
     let node = Node::new();
     for reply in [
         node.post(SNAPSHOT, json!({})).await,
-        node.ask("POST", SNAPSHOT, &[]).await,
+        node.send_empty("POST", SNAPSHOT, &[]).await,
     ] {
         assert_eq!(reply.expect(202).json(), json!({}));
     }
-    assert_eq!(asked(&node), [Asked::Snapshot, Asked::Snapshot]);
+    assert_eq!(asked(&node), [AdminCall::Snapshot, AdminCall::Snapshot]);
 }
 
 #[tokio::test]
@@ -156,8 +162,8 @@ async fn states_are_compared() {
 
 #[tokio::test]
 async fn changes_are_shown_to_everybody() {
-    let node = Node::furnished().await;
-    let change = |kind, node, replaces, step| Change {
+    let node = Node::with_fixtures().await;
+    let change = |kind, node, replaces, step| MembershipChange {
         kind,
         node,
         replaces,
@@ -171,7 +177,7 @@ async fn changes_are_shown_to_everybody() {
         change(ChangeKind::Add, 6, None, ChangeStep::Failed),
     ];
     let reply = node
-        .ask("GET", "/v1/cluster", &[("x-quorate-user", "ann")])
+        .send_empty("GET", "/v1/cluster", &[("x-quorate-user", "ann")])
         .await
         .expect(200);
     let shown = |kind: &str, node: u64, step: &str| json!({"kind": kind, "node": node, "step": step, "detail": "d"});
@@ -249,7 +255,7 @@ async fn invalid_bodies_are_refused() {
 
 #[tokio::test]
 async fn ordinary_and_unknown_users_cannot_administer_the_cluster() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let user = |name| [("x-quorate-user", name)];
     for (method, path, body) in ROUTES {
         node.send(method, path, &user("ann"), body)
@@ -263,20 +269,20 @@ async fn ordinary_and_unknown_users_cannot_administer_the_cluster() {
             .problem(401, "unauthenticated");
     }
     // The node in the path is looked up before the caller's permission is checked.
-    node.ask("DELETE", "/v1/cluster/nodes/9", &user("ann"))
+    node.send_empty("DELETE", "/v1/cluster/nodes/9", &user("ann"))
         .await
         .problem(404, "not_found");
     assert_eq!(asked(&node), [], "no refused request reaches the cluster");
     // A caller that sends the user name `root` wants to be the administrator, so the error explains how to do that.
     let problem = node
-        .ask("DELETE", "/v1/cluster/nodes/2", &user("root"))
+        .send_empty("DELETE", "/v1/cluster/nodes/2", &user("root"))
         .await
         .problem(401, "unauthenticated");
     let detail = problem["detail"].as_str().unwrap();
     assert!(detail.contains("omit the X-Quorate-User header"), "{detail}");
     for path in ["/v1/rooms/hall", "/v1/rooms/hall/stream"] {
         let problem = node
-            .ask("GET", path, &user("root"))
+            .send_empty("GET", path, &user("root"))
             .await
             .problem(401, "unauthenticated");
         assert_eq!(problem["detail"], detail, "the same everywhere");
@@ -285,7 +291,7 @@ async fn ordinary_and_unknown_users_cannot_administer_the_cluster() {
 
 #[tokio::test]
 async fn the_order_of_the_checks() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let eve = ("x-quorate-user", "eve");
     let header = ("request-timeout-ms", "soon");
     let plain = ("content-type", "text/plain");
@@ -406,7 +412,7 @@ async fn time_outs_are_passed_to_the_cluster_and_also_enforced_by_the_api() {
     }
     let deadlines: Vec<Instant> = {
         let admin = node.replica.admin.lock().unwrap();
-        admin.asked.iter().filter_map(|(_, deadline)| *deadline).collect()
+        admin.calls.iter().filter_map(|(_, deadline)| *deadline).collect()
     };
     assert_eq!(deadlines.len(), 4, "starting a snapshot has no deadline");
     for deadline in deadlines {
@@ -440,7 +446,11 @@ async fn redirects_lead_to_the_leader() {
             format!("http://127.0.0.1:7102{path}?redirect=true")
         );
     }
-    assert_eq!(asked(&node).len(), done, "a redirected request does not reach the cluster");
+    assert_eq!(
+        asked(&node).len(),
+        done,
+        "a redirected request does not reach the cluster"
+    );
     // The node does not redirect without the parameter, or if the leader's URL is unknown.
     node.post(TRANSFER, json!({})).await.expect(200);
     node.replica.set_status(|status| status.leader = Some(9));

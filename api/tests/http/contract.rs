@@ -203,7 +203,7 @@ pub(crate) async fn check_event(events: &str, event: &str, data: &Value) {
 }
 
 /// Returns whether the document allows a client to send this WebSocket frame.
-pub(crate) async fn may_be_said(frame: &Value) -> bool {
+pub(crate) async fn is_valid_client_frame(frame: &Value) -> bool {
     let contract = contract().await;
     let index = contract.indexes[&frames("client")];
     contract.schemas.validate(frame, index).is_ok()

@@ -12,7 +12,7 @@ const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
 /// Returns a node where ann has sent `hello` to the room `hall`.
 async fn furnished() -> Node {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let body = json!({"text": "hello", "client_id": "c1", "attributes": {"a": 1}}).to_string();
     node.send("POST", MESSAGES, &[ANN], body).await.expect(201);
     node
@@ -44,11 +44,11 @@ async fn an_edit_returns_the_message_and_keeps_the_earlier_text() {
     // The old ETag does not match the edited message, and the new one does.
     let tag = |reply: &Reply| reply.header("etag").to_owned();
     let read = node
-        .ask("GET", ONE, &[("if-none-match", &tag(&before))])
+        .send_empty("GET", ONE, &[("if-none-match", &tag(&before))])
         .await
         .expect(200);
     assert_eq!((read.json(), tag(&read)), (message.clone(), tag(&edited)));
-    node.ask("GET", ONE, &[("if-none-match", &tag(&edited))])
+    node.send_empty("GET", ONE, &[("if-none-match", &tag(&edited))])
         .await
         .expect(304);
     // An edit does not change the room's revision.
@@ -79,7 +79,7 @@ async fn edits_and_redactions_check_permissions_and_conditions() {
     let node = furnished().await;
     let tag = node.get(ONE).await.header("etag").to_owned();
     edit(&node, &[BOB], "x").await.problem(403, "forbidden");
-    node.ask("DELETE", ONE, &[BOB]).await.problem(403, "forbidden");
+    node.send_empty("DELETE", ONE, &[BOB]).await.problem(403, "forbidden");
     edit(&node, &[ANN, ("if-match", "\"1\"")], "x")
         .await
         .problem(412, "precondition_failed");
@@ -87,7 +87,7 @@ async fn edits_and_redactions_check_permissions_and_conditions() {
         .await
         .problem(412, "precondition_failed");
     edit(&node, &[ANN, ("if-match", &tag)], "x").await.expect(200);
-    node.ask("DELETE", ONE, &[ANN, ("if-match", &tag)])
+    node.send_empty("DELETE", ONE, &[ANN, ("if-match", &tag)])
         .await
         .problem(412, "precondition_failed");
     edit(&node, &[], "as root says").await.expect(200);
@@ -95,17 +95,19 @@ async fn edits_and_redactions_check_permissions_and_conditions() {
         node.send("PATCH", path, &[], r#"{"text":"x"}"#)
             .await
             .problem(404, "not_found");
-        node.ask("DELETE", path, &[]).await.problem(404, "not_found");
+        node.send_empty("DELETE", path, &[]).await.problem(404, "not_found");
         node.get(&format!("{path}/revisions")).await.problem(404, "not_found");
     }
     // Non-members cannot access a group's messages.
-    node.say("den", &["between us"]).await;
+    node.send_messages("den", &["between us"]).await;
     let den = "/v1/rooms/den/messages/1";
     node.send("PATCH", den, &[BOB], r#"{"text":"x"}"#)
         .await
         .problem(403, "not_a_member");
-    node.ask("DELETE", den, &[BOB]).await.problem(403, "not_a_member");
-    node.ask("GET", &format!("{den}/revisions"), &[BOB])
+    node.send_empty("DELETE", den, &[BOB])
+        .await
+        .problem(403, "not_a_member");
+    node.send_empty("GET", &format!("{den}/revisions"), &[BOB])
         .await
         .problem(403, "not_a_member");
 }
@@ -157,7 +159,7 @@ async fn invalid_edits_are_refused() {
 async fn a_redaction_keeps_the_seq_and_removes_the_content() {
     let node = furnished().await;
     edit(&node, &[ANN], "secret").await.expect(200);
-    let redacted = node.ask("DELETE", ONE, &[ANN]).await.expect(204);
+    let redacted = node.send_empty("DELETE", ONE, &[ANN]).await.expect(204);
     assert!(redacted.body.is_empty());
     assert_ne!(redacted.header("x-quorate-position"), "");
     let message = node.get(ONE).await.expect(200).json();
@@ -168,9 +170,9 @@ async fn a_redaction_keeps_the_seq_and_removes_the_content() {
                "edited_at": "2026-01-01T00:00:00.123Z", "redacted_at": "2026-01-01T00:00:00.123Z"})
     );
     assert_eq!(node.get(REVISIONS).await.expect(200).json(), json!({ "revisions": [] }));
-    node.ask("DELETE", ONE, &[ANN]).await.problem(404, "not_found");
+    node.send_empty("DELETE", ONE, &[ANN]).await.problem(404, "not_found");
     edit(&node, &[ANN], "again").await.problem(409, "conflict");
-    node.say("hall", &["next"]).await;
+    node.send_messages("hall", &["next"]).await;
     let page = node.get(MESSAGES).await.expect(200).json();
     assert_eq!((&page["first_seq"], &page["last_seq"]), (&json!(1), &json!(2)));
     assert_eq!(page["messages"][0], message);
@@ -190,8 +192,8 @@ async fn a_retry_with_the_same_key_gets_the_same_response() {
     edit(&node, &[ANN, key], "twice")
         .await
         .problem(422, "idempotency_mismatch");
-    node.ask("DELETE", ONE, &[ANN, other]).await.expect(204);
-    let again = node.ask("DELETE", ONE, &[ANN, other]).await.expect(204);
+    node.send_empty("DELETE", ONE, &[ANN, other]).await.expect(204);
+    let again = node.send_empty("DELETE", ONE, &[ANN, other]).await.expect(204);
     assert_eq!(again.header("idempotency-replayed"), "true");
 }
 

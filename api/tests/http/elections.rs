@@ -4,7 +4,7 @@ use quorate_api::replica::ReplicaError;
 use serde_json::{Value, json};
 
 use crate::caller::Node;
-use crate::stream::{Stream, limits, until};
+use crate::stream::{Stream, limits, until_metric};
 
 const BILLING: &str = "/v1/elections/billing";
 const STREAM: &str = "/v1/elections/billing/stream";
@@ -48,7 +48,7 @@ async fn the_next_candidate_leads_with_a_larger_token_and_the_old_one_is_fenced(
     assert_eq!(next["leader"]["id"], "b");
     assert!(next["leader"]["token"].as_u64().unwrap() > token);
 
-    node.ask("DELETE", &format!("{BILLING}/candidates/b"), &[])
+    node.send_empty("DELETE", &format!("{BILLING}/candidates/b"), &[])
         .await
         .expect(204);
     let empty = node.get(BILLING).await.expect(200).json();
@@ -88,18 +88,20 @@ async fn a_keep_alive_comes_only_once_the_node_has_read_the_state_again() {
 
 #[tokio::test]
 async fn a_stream_holds_its_permit_until_disconnect_sign_out_or_shutdown() {
-    let node = Node::furnished_with(limits(|limits| limits.streams_max = 1)).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.streams_max = 1)).await;
     let stream = Stream::open(&node, STREAM, &[]).await;
     node.get(STREAM).await.problem(429, "overloaded");
     drop(stream);
-    until(&node, "quorate_http_streams 0").await;
+    until_metric(&node, "quorate_http_streams 0").await;
 
     let session = node.post("/v1/users/ann/sessions", json!({})).await.expect(201).json();
     let bearer = format!("Bearer {}", session["token"].as_str().unwrap());
     let ann = [("authorization", &*bearer)];
     let mut stream = Stream::open(&node, STREAM, &ann).await;
     stream.expect("election").await;
-    node.ask("DELETE", "/v1/sessions/current", &ann).await.expect(204);
+    node.send_empty("DELETE", "/v1/sessions/current", &ann)
+        .await
+        .expect(204);
     assert_eq!(stream.next().await, None);
 
     let mut stream = Stream::open(&node, STREAM, &[]).await;

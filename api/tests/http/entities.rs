@@ -26,12 +26,20 @@ async fn a_user_from_creation_to_deletion() {
         let read = node.get(&path).await.expect(200);
         assert_eq!((read.json(), read.header("etag")), (user, tag.as_str()));
         assert_eq!(read.header("cache-control"), "no-store");
-        let unchanged = node.ask("GET", &path, &[("if-none-match", &tag)]).await.expect(304);
+        let unchanged = node
+            .send_empty("GET", &path, &[("if-none-match", &tag)])
+            .await
+            .expect(304);
         assert!(unchanged.body.is_empty());
         assert_eq!(unchanged.header("etag"), tag);
         assert_eq!(unchanged.header("cache-control"), read.header("cache-control"));
-        node.ask("GET", &path, &[("if-none-match", "\"0\"")]).await.expect(200);
-        assert_eq!(node.ask("HEAD", &path, &[]).await.expect(200).header("etag"), tag);
+        node.send_empty("GET", &path, &[("if-none-match", "\"0\"")])
+            .await
+            .expect(200);
+        assert_eq!(
+            node.send_empty("HEAD", &path, &[]).await.expect(200).header("etag"),
+            tag
+        );
 
         let patch = r#"{"email":null,"attributes":{"a":null,"b":2}}"#;
         let patched = node
@@ -58,15 +66,15 @@ async fn a_user_from_creation_to_deletion() {
             patched.expect(status);
         }
 
-        node.ask("DELETE", &path, &[]).await.expect(204);
-        node.ask("DELETE", &path, &[]).await.problem(404, "not_found");
+        node.send_empty("DELETE", &path, &[]).await.expect(204);
+        node.send_empty("DELETE", &path, &[]).await.problem(404, "not_found");
         node.get(&path).await.problem(404, "not_found");
     }
 }
 
 #[tokio::test]
 async fn others_see_all_of_a_user_but_the_email() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let patch = r#"{"email":"ann@example.org","display_name":"Ann","attributes":{"a":1}}"#;
     node.send("PATCH", "/v1/users/ann", &[], patch).await.expect(200);
     let whole = node.get("/v1/users/ann").await.expect(200).json();
@@ -75,15 +83,19 @@ async fn others_see_all_of_a_user_but_the_email() {
     partial.as_object_mut().unwrap().remove("email");
     for (caller, seen) in [("ann", &whole), ("bob", &partial)] {
         let caller = [("x-quorate-user", caller)];
-        let one = node.ask("GET", "/v1/users/ann", &caller).await.expect(200).json();
-        let all = node.ask("GET", "/v1/users", &caller).await.expect(200).json();
+        let one = node
+            .send_empty("GET", "/v1/users/ann", &caller)
+            .await
+            .expect(200)
+            .json();
+        let all = node.send_empty("GET", "/v1/users", &caller).await.expect(200).json();
         assert_eq!((&one, &all["users"][0]), (seen, seen));
     }
 }
 
 #[tokio::test]
 async fn users_are_found_by_name_and_by_id() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let found = async |query: &str| -> Vec<String> {
         let answer = node.get(&format!("/v1/users?{query}")).await.expect(200).json();
         assert!(answer.get("next_cursor").is_none());
@@ -128,7 +140,7 @@ async fn commands_carry_only_password_hashes() {
 
 #[tokio::test]
 async fn a_room_and_its_members() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let ann = [("x-quorate-user", "ann")];
     let body =
         json!({"room": "[x]|y", "kind": "group", "title": "T", "members": ["bob"], "attributes": {"k": [1, null]}});
@@ -146,7 +158,9 @@ async fn a_room_and_its_members() {
     );
     assert_eq!(node.get(&path).await.expect(200).json(), room);
     let tag = format!("\"{}\"", room["rev"]);
-    node.ask("GET", &path, &[("if-none-match", &tag)]).await.expect(304);
+    node.send_empty("GET", &path, &[("if-none-match", &tag)])
+        .await
+        .expect(304);
     let patched = node.send("PATCH", &path, &ann, r#"{"title":null}"#).await.expect(200);
     assert!(patched.json().get("title").is_none());
 
@@ -160,7 +174,7 @@ async fn a_room_and_its_members() {
         (&json!("bob"), &json!("moderator"))
     );
     assert_eq!(changed.header("location"), "");
-    node.ask("DELETE", &bob, &ann).await.expect(204);
+    node.send_empty("DELETE", &bob, &ann).await.expect(204);
     let added = node.send("PUT", &bob, &ann, r#"{"role":"member"}"#).await.expect(201);
     assert_eq!(added.header("location"), bob);
     let members = node.get(&format!("{path}/members")).await.expect(200).json();
@@ -171,17 +185,17 @@ async fn a_room_and_its_members() {
         .map(|member| &member["user"])
         .collect();
     assert_eq!(names, ["ann", "bob"]);
-    node.ask("DELETE", &format!("{path}/members/ann"), &ann)
+    node.send_empty("DELETE", &format!("{path}/members/ann"), &ann)
         .await
         .problem(409, "conflict");
 
-    node.ask("DELETE", &path, &ann).await.expect(204);
+    node.send_empty("DELETE", &path, &ann).await.expect(204);
     node.get(&path).await.problem(404, "not_found");
 }
 
 #[tokio::test]
 async fn health_and_status_routes() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     assert_eq!(node.get("/livez").await.expect(200).body, b"alive\n");
     assert_eq!(node.get("/readyz").await.expect(200).body, b"ready\n");
     let verbose = node.get("/readyz?verbose").await.expect(200);
@@ -206,10 +220,10 @@ async fn health_and_status_routes() {
 
 #[tokio::test]
 async fn metrics_by_route_and_status() {
-    let node = Node::furnished().await;
-    node.say("hall", &["a", "b"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["a", "b"]).await;
     node.get("/v1/rooms/attic").await.expect(404);
-    node.ask("FROB", "/v1/rooms", &[]).await.expect(405);
+    node.send_empty("FROB", "/v1/rooms", &[]).await.expect(405);
     let metrics = node.get("/metrics").await.expect(200);
     assert_eq!(metrics.header("content-type"), "text/plain; version=0.0.4");
     let text = String::from_utf8(metrics.body).unwrap();

@@ -11,7 +11,7 @@ const BATCH: &str = "/v1/rooms/hall/messages/batch";
 
 #[tokio::test]
 async fn unknown_paths_and_methods() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for path in [
         "/page",
         "/v1",
@@ -31,7 +31,7 @@ async fn unknown_paths_and_methods() {
         ("POST", "/livez", "GET,HEAD"),
         ("FROB", "/v1/rooms", "POST,GET,HEAD"),
     ] {
-        let reply = node.ask(method, path, &[]).await;
+        let reply = node.send_empty(method, path, &[]).await;
         assert_eq!(reply.header("allow"), allow, "{method} {path}");
         reply.problem(405, "method_not_allowed");
     }
@@ -39,7 +39,7 @@ async fn unknown_paths_and_methods() {
 
 #[tokio::test]
 async fn media_types() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let body = r#"{"text":"hi"}"#;
     for content_type in [
         "text/plain",
@@ -86,7 +86,7 @@ async fn media_types() {
 
 #[tokio::test]
 async fn invalid_bodies_are_refused() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let bad: &[&[u8]] = &[
         b"",
         b"{",
@@ -162,7 +162,7 @@ async fn invalid_bodies_are_refused() {
 
 #[tokio::test]
 async fn sizes() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let text = |bytes| json!({"text": "x".repeat(bytes)});
     node.post(MESSAGES, text(65_536)).await.expect(201);
     node.post(MESSAGES, text(65_537)).await.problem(413, "too_large");
@@ -198,8 +198,8 @@ async fn sizes() {
 
 #[tokio::test]
 async fn queries() {
-    let node = Node::furnished().await;
-    node.say("hall", &["one"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["one"]).await;
     for list in ["/v1/users", "/v1/rooms", "/v1/rooms/hall/members", MESSAGES] {
         for query in [
             "limit=-1",
@@ -233,10 +233,10 @@ async fn queries() {
     node.get("/v1/rooms/hall/stream?after=x")
         .await
         .problem(400, "bad_request");
-    node.ask("DELETE", "/v1/rooms/hall?redirect=yes", &[])
+    node.send_empty("DELETE", "/v1/rooms/hall?redirect=yes", &[])
         .await
         .problem(400, "bad_request");
-    node.ask("DELETE", "/v1/rooms/hall?level=local", &[])
+    node.send_empty("DELETE", "/v1/rooms/hall?level=local", &[])
         .await
         .problem(400, "bad_request");
     node.get("/v1/rooms/hall").await.expect(200);
@@ -244,8 +244,8 @@ async fn queries() {
 
 #[tokio::test]
 async fn missing_entities_and_malformed_names() {
-    let node = Node::furnished().await;
-    node.say("hall", &["one"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["one"]).await;
     for path in [
         "/v1/users/eve",
         "/v1/rooms/attic",
@@ -271,10 +271,12 @@ async fn missing_entities_and_malformed_names() {
     node.post("/v1/rooms/attic/messages", json!({"text": "a"}))
         .await
         .problem(404, "not_found");
-    node.ask("PUT", "/v1/rooms/hall/members/eve", &[])
+    node.send_empty("PUT", "/v1/rooms/hall/members/eve", &[])
         .await
         .problem(404, "not_found");
-    node.ask("DELETE", "/v1/users/eve", &[]).await.problem(404, "not_found");
+    node.send_empty("DELETE", "/v1/users/eve", &[])
+        .await
+        .problem(404, "not_found");
     // A reference to a missing entity in the body is a 422, not a 404.
     let group = json!({"room": "x", "kind": "group", "members": ["eve"]});
     node.post("/v1/rooms", group).await.problem(422, "invalid");
@@ -285,17 +287,17 @@ async fn missing_entities_and_malformed_names() {
 
 #[tokio::test]
 async fn refusals_of_the_log() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let ann = [("x-quorate-user", "ann")];
     let bob = [("x-quorate-user", "bob")];
     let text = r#"{"text":"a"}"#;
     node.send("POST", "/v1/rooms/den/messages", &bob, text)
         .await
         .problem(403, "not_a_member");
-    node.ask("GET", "/v1/rooms/den/messages", &bob)
+    node.send_empty("GET", "/v1/rooms/den/messages", &bob)
         .await
         .problem(403, "not_a_member");
-    node.ask("GET", "/v1/rooms/den/stream", &bob)
+    node.send_empty("GET", "/v1/rooms/den/stream", &bob)
         .await
         .problem(403, "not_a_member");
     node.send("POST", "/v1/rooms/den/messages", &ann, text)
@@ -324,28 +326,30 @@ async fn refusals_of_the_log() {
     node.send("POST", MESSAGES, &eve, text)
         .await
         .problem(401, "unauthenticated");
-    node.ask("GET", MESSAGES, &eve).await.problem(401, "unauthenticated");
-    node.ask("GET", "/v1/rooms/hall/stream", &eve)
+    node.send_empty("GET", MESSAGES, &eve)
         .await
         .problem(401, "unauthenticated");
-    let reply = node.ask("GET", MESSAGES, &[("authorization", "Bearer x")]).await;
+    node.send_empty("GET", "/v1/rooms/hall/stream", &eve)
+        .await
+        .problem(401, "unauthenticated");
+    let reply = node.send_empty("GET", MESSAGES, &[("authorization", "Bearer x")]).await;
     assert_eq!(reply.header("www-authenticate"), "Bearer error=\"invalid_token\"");
     reply.problem(401, "unauthenticated");
     node.send("POST", MESSAGES, &[("authorization", "Bearer x")], text)
         .await
         .problem(401, "unauthenticated");
-    node.ask("GET", "/v1/cluster", &[("authorization", "Bearer x")])
+    node.send_empty("GET", "/v1/cluster", &[("authorization", "Bearer x")])
         .await
         .problem(401, "unauthenticated");
 }
 
 #[tokio::test]
 async fn a_panic_is_a_500_and_the_node_goes_on() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let reply = node
         .send("POST", MESSAGES, &[("x-request-id", "panic")], r#"{"text":"a"}"#)
         .await;
     let problem: Value = reply.problem(500, "internal");
     assert_eq!(problem["outcome"], "unknown");
-    node.say("hall", &["still here"]).await;
+    node.send_messages("hall", &["still here"]).await;
 }

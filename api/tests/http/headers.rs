@@ -6,17 +6,17 @@ use crate::caller::Node;
 
 #[tokio::test]
 async fn every_response_has_node_leader_term_and_request_id() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let text = r#"{"text":"a"}"#;
     let replies = [
         node.get("/v1/rooms/hall").await.expect(200),
         node.send("POST", "/v1/rooms/hall/messages", &[], text)
             .await
             .expect(201),
-        node.ask("DELETE", "/v1/rooms/den", &[]).await.expect(204),
+        node.send_empty("DELETE", "/v1/rooms/den", &[]).await.expect(204),
         node.get("/v1/rooms/attic").await.expect(404),
         node.get("/nowhere").await.expect(404),
-        node.ask("PUT", "/v1/rooms", &[]).await.expect(405),
+        node.send_empty("PUT", "/v1/rooms", &[]).await.expect(405),
         node.send("POST", "/v1/rooms", &[], "{").await.expect(400),
         node.get("/livez").await.expect(200),
         node.get("/metrics").await.expect(200),
@@ -35,7 +35,7 @@ async fn every_response_has_node_leader_term_and_request_id() {
 
 #[tokio::test]
 async fn positions_and_levels() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let position = |reply: &crate::caller::Reply| reply.header("x-quorate-position").to_owned();
     let sent = node
         .post("/v1/rooms/hall/messages", json!({"text": "a"}))
@@ -57,21 +57,21 @@ async fn positions_and_levels() {
     assert_eq!(position(&refused), position(&read));
 
     let current = position(&read);
-    node.ask("GET", "/v1/rooms/hall", &[("x-quorate-min-position", &current)])
+    node.send_empty("GET", "/v1/rooms/hall", &[("x-quorate-min-position", &current)])
         .await
         .expect(200);
     let ahead = format!("{}.1.99999", current.split('.').next().unwrap());
     let headers = [("x-quorate-min-position", ahead.as_str()), ("request-timeout-ms", "1")];
-    node.ask("GET", "/v1/rooms/hall", &headers)
+    node.send_empty("GET", "/v1/rooms/hall", &headers)
         .await
         .problem(503, "not_ready");
     let problem = node
-        .ask("GET", "/v1/rooms/hall", &[("x-quorate-min-position", "77.1.1")])
+        .send_empty("GET", "/v1/rooms/hall", &[("x-quorate-min-position", "77.1.1")])
         .await
         .problem(410, "position_expired");
     assert_eq!(problem["oldest"], current);
     for bad in ["", "x", "1.2", "1.2.3.4.5", "-1.1.1"] {
-        node.ask("GET", "/v1/rooms/hall", &[("x-quorate-min-position", bad)])
+        node.send_empty("GET", "/v1/rooms/hall", &[("x-quorate-min-position", bad)])
             .await
             .problem(400, "bad_request");
     }
@@ -79,11 +79,11 @@ async fn positions_and_levels() {
 
 #[tokio::test]
 async fn request_ids() {
-    let node = Node::furnished().await;
-    let reply = node.ask("GET", "/nowhere", &[("x-request-id", "mine-1")]).await;
+    let node = Node::with_fixtures().await;
+    let reply = node.send_empty("GET", "/nowhere", &[("x-request-id", "mine-1")]).await;
     assert_eq!(reply.header("x-request-id"), "mine-1");
     assert_eq!(reply.problem(404, "not_found")["request_id"], "mine-1");
-    let reply = node.ask("GET", "/livez", &[("x-request-id", "not mine")]).await;
+    let reply = node.send_empty("GET", "/livez", &[("x-request-id", "not mine")]).await;
     assert_ne!(reply.header("x-request-id"), "not mine");
     let id = "r-7";
     node.send(
@@ -99,7 +99,7 @@ async fn request_ids() {
 
 #[tokio::test]
 async fn headers_that_do_not_parse() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for (name, value) in [
         ("request-timeout-ms", "0"),
         ("request-timeout-ms", "60001"),
@@ -108,7 +108,7 @@ async fn headers_that_do_not_parse() {
         ("x-quorate-user", ""),
         ("x-quorate-user", "a%20b"),
     ] {
-        node.ask("GET", "/v1/rooms/hall", &[(name, value)])
+        node.send_empty("GET", "/v1/rooms/hall", &[(name, value)])
             .await
             .problem(400, "bad_request");
         node.send("POST", "/v1/rooms/hall/messages", &[(name, value)], r#"{"text":"a"}"#)
@@ -139,7 +139,7 @@ async fn headers_that_do_not_parse() {
 
 #[tokio::test]
 async fn idempotency_keys() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let key = [("idempotency-key", "k1")];
     let path = "/v1/rooms/hall/messages";
     let first = node.send("POST", path, &key, r#"{"text":"a"}"#).await.expect(201);

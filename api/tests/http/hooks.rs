@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use crate::caller::Node;
-use crate::changes::{ANN, BOB, each, is_measured, put, until};
-use crate::consumers::questions_during_sends;
+use crate::changes::{ANN, BOB, has_metric, pluck, put, until};
+use crate::consumers::reads_during_sends;
 
 const HOOK: &str = "/v1/hooks/crm";
 /// A pseudo status that makes the receiver never respond.
@@ -89,7 +89,7 @@ impl Receiver {
 async fn node() -> Node {
     let mut config = ApiConfig::default();
     config.accounts.outgoing_allowed = vec!["127.0.0.1/32".parse().unwrap()];
-    let node = Node::furnished_with(config).await;
+    let node = Node::with_fixtures_and(config).await;
     node.replica.notifies.store(true, Ordering::Relaxed);
     node
 }
@@ -115,7 +115,7 @@ async fn say_in_new_rooms(node: &Node, rooms: usize) {
         node.post("/v1/rooms", json!({"room": room, "kind": "public"}))
             .await
             .expect(201);
-        node.say(&room, &["x"]).await;
+        node.send_messages(&room, &["x"]).await;
     }
 }
 
@@ -130,7 +130,7 @@ async fn first_failure(node: &Node) -> Value {
 
 async fn retry(node: &Node, delivery: &Value) {
     let path = format!("{HOOK}/deliveries/{}/retry", delivery["id"].as_str().unwrap());
-    node.ask("POST", &path, &[]).await.expect(204);
+    node.send_empty("POST", &path, &[]).await.expect(204);
 }
 
 #[tokio::test]
@@ -139,7 +139,7 @@ async fn a_request_is_signed_with_the_secret_and_keeps_its_id_when_it_is_sent_ag
     let secret = put(&node, HOOK, receiver.settings("/old")).await["secret"].take();
     assert_eq!(put(&node, HOOK, receiver.settings("/")).await["secret"], secret);
     assert_eq!(node.get(HOOK).await.json().get("secret"), None);
-    node.say("hall", &["Grüße", "two"]).await;
+    node.send_messages("hall", &["Grüße", "two"]).await;
     until_acked(&node, HOOK, 2).await;
     retry(&node, &deliveries(&node, "delivered").await[0]).await;
     until_acked(&node, HOOK, 3).await;
@@ -159,8 +159,8 @@ async fn a_request_is_signed_with_the_secret_and_keeps_its_id_when_it_is_sent_ag
 async fn a_receiver_that_fails_half_the_time_gets_everything_in_order() {
     let (node, receiver) = start(|_, earlier| [500, 200][earlier % 2]).await;
     let texts = ["1", "2", "3", "4"];
-    node.say("hall", &texts).await;
-    node.say("den", &texts).await;
+    node.send_messages("hall", &texts).await;
+    node.send_messages("den", &texts).await;
     until_acked(&node, HOOK, 8).await;
     let accepted: Vec<Received> = receiver.all().into_iter().skip(1).step_by(2).collect();
     for room in ["hall", "den"] {
@@ -169,21 +169,23 @@ async fn a_receiver_that_fails_half_the_time_gets_everything_in_order() {
         assert_eq!(accepted, texts, "{room}");
         assert!(receiver.texts(room).is_sorted_by_key(|text| text.to_string()), "{room}");
     }
-    assert!(is_measured(&node, "quorate_hook_requests_total{outcome=\"refused\"} 8").await);
+    assert!(has_metric(&node, "quorate_hook_requests_total{outcome=\"refused\"} 8").await);
 }
 
 #[tokio::test]
 async fn a_room_that_hangs_holds_up_only_itself_and_the_next_leader_repeats_it() {
     let (node, receiver) = start(|_, earlier| if earlier == 0 { HANG } else { 200 }).await;
-    node.say("hall", &["h1", "h2"]).await;
+    node.send_messages("hall", &["h1", "h2"]).await;
     receiver.wait_for(1).await;
-    node.say("den", &["d1", "d2"]).await;
+    node.send_messages("den", &["d1", "d2"]).await;
     until_acked(&node, HOOK, 2).await;
     assert_eq!(receiver.texts("hall"), ["h1"]);
 
     node.replica.set_status(|status| status.state = RaftState::Follower);
-    until(async || is_measured(&node, "quorate_hooks_running 0").await).await;
-    node.ask("DELETE", "/v1/rooms/hall/messages/2", &[]).await.expect(204);
+    until(async || has_metric(&node, "quorate_hooks_running 0").await).await;
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/2", &[])
+        .await
+        .expect(204);
     node.replica
         .set_status(|status| (status.state, status.term) = (RaftState::Leader, 8));
     until_acked(&node, HOOK, 4).await;
@@ -206,13 +208,13 @@ async fn a_hook_has_at_most_32_requests_in_flight_and_does_not_block_others() {
 async fn after_ten_failures_one_request_at_a_time_goes_out() {
     let (node, receiver) = start(|_, earlier| if earlier < 10 { 500 } else { HANG }).await;
     say_in_new_rooms(&node, 10).await;
-    until(async || each(&deliveries(&node, "pending").await, "/reason") == ["the receiver answered 500"; 10]).await;
+    until(async || pluck(&deliveries(&node, "pending").await, "/reason") == ["the receiver answered 500"; 10]).await;
     node.replica.advance(1000);
     receiver.wait_for(11).await;
     // Let another hook deliver, so that the nine other rooms would have had time to send their requests.
     let other = Receiver::start(|_, _| 200).await;
     put(&node, "/v1/hooks/other", other.settings("/")).await;
-    node.say("hall", &["x"]).await;
+    node.send_messages("hall", &["x"]).await;
     until_acked(&node, "/v1/hooks/other", 1).await;
     assert_eq!(node.get(HOOK).await.json()["redelivered"], 10);
     assert_eq!(receiver.all().len(), 11);
@@ -221,12 +223,12 @@ async fn after_ten_failures_one_request_at_a_time_goes_out() {
 #[tokio::test]
 async fn a_room_waits_as_long_as_the_receiver_asks_unless_somebody_retries() {
     let (node, receiver) = start(|_, earlier| if earlier == 0 { 429 } else { 200 }).await;
-    node.say("hall", &["h1", "h2"]).await;
+    node.send_messages("hall", &["h1", "h2"]).await;
     let failed = first_failure(&node).await;
     assert_eq!(failed["reason"], "the receiver answered 429");
-    assert_eq!(each(&deliveries(&node, "pending").await, "/attempts")[0], 1);
+    assert_eq!(pluck(&deliveries(&node, "pending").await, "/attempts")[0], 1);
     node.replica.advance(400_000);
-    node.say("den", &["d1"]).await;
+    node.send_messages("den", &["d1"]).await;
     until(async || node.get(HOOK).await.json()["acked"] != 0).await;
     assert_eq!(receiver.texts("hall"), ["h1"]);
     retry(&node, &failed).await;
@@ -237,10 +239,10 @@ async fn a_room_waits_as_long_as_the_receiver_asks_unless_somebody_retries() {
 #[tokio::test]
 async fn a_410_pauses_the_hook_until_it_is_put_again() {
     let (node, receiver) = start(|got, _| if got.path == "/" { 410 } else { 200 }).await;
-    node.say("hall", &["one"]).await;
+    node.send_messages("hall", &["one"]).await;
     until(async || node.get(HOOK).await.json()["paused"] == "the receiver answered 410").await;
-    until(async || is_measured(&node, "quorate_hooks_running 0").await).await;
-    node.say("hall", &["two"]).await;
+    until(async || has_metric(&node, "quorate_hooks_running 0").await).await;
+    node.send_messages("hall", &["two"]).await;
     assert_eq!(put(&node, HOOK, receiver.settings("/new")).await.get("paused"), None);
     until_acked(&node, HOOK, 2).await;
     assert_eq!(receiver.texts("hall"), ["one", "one", "two"]);
@@ -249,7 +251,7 @@ async fn a_410_pauses_the_hook_until_it_is_put_again() {
 #[tokio::test]
 async fn a_hook_continues_after_failed_commands() {
     let (node, receiver) = start(|_, _| 200).await;
-    node.say("hall", &["one"]).await;
+    node.send_messages("hall", &["one"]).await;
     // The first fault hits the `TakeDeliveries` command, which the hook's task has not proposed yet.
     node.replica
         .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
@@ -262,7 +264,7 @@ async fn a_hook_continues_after_failed_commands() {
 
 #[tokio::test]
 async fn a_forbidden_address_is_not_reached_by_ip_or_by_host_name() {
-    let (node, receiver) = (Node::furnished().await, Receiver::start(|_, _| 200).await);
+    let (node, receiver) = (Node::with_fixtures().await, Receiver::start(|_, _| 200).await);
     node.replica.notifies.store(true, Ordering::Relaxed);
     let refused = node.send("PUT", HOOK, &[], receiver.settings("/").to_string()).await;
     assert!(
@@ -276,7 +278,7 @@ async fn a_forbidden_address_is_not_reached_by_ip_or_by_host_name() {
         json!({"url": format!("http://localhost:{}/", receiver.port)}),
     )
     .await;
-    node.say("hall", &["one"]).await;
+    node.send_messages("hall", &["one"]).await;
     assert!(
         first_failure(&node).await["reason"]
             .to_string()
@@ -288,7 +290,7 @@ async fn a_forbidden_address_is_not_reached_by_ip_or_by_host_name() {
 #[tokio::test]
 async fn an_owner_has_hooks_only_for_their_own_room() {
     let (node, receiver) = start(|_, _| 200).await;
-    node.ask("DELETE", HOOK, &[]).await.expect(204);
+    node.send_empty("DELETE", HOOK, &[]).await.expect(204);
     let room = r#"{"room":"own","kind":"group","members":["bob"]}"#;
     node.send("POST", "/v1/rooms", &[ANN], room).await.expect(201);
     let mut settings = receiver.settings("/");
@@ -301,12 +303,18 @@ async fn an_owner_has_hooks_only_for_their_own_room() {
         .problem(403, "forbidden");
     node.send("PUT", HOOK, &[ANN], settings.to_string()).await.expect(200);
     assert_eq!(
-        each(&node.ask("GET", "/v1/hooks", &[ANN]).await.json()["hooks"], "/hook"),
+        pluck(
+            &node.send_empty("GET", "/v1/hooks", &[ANN]).await.json()["hooks"],
+            "/hook"
+        ),
         ["crm"]
     );
-    assert_eq!(node.ask("GET", "/v1/hooks", &[BOB]).await.json(), json!({"hooks": []}));
-    node.say("den", &["not hers"]).await;
-    node.say("own", &["hers"]).await;
+    assert_eq!(
+        node.send_empty("GET", "/v1/hooks", &[BOB]).await.json(),
+        json!({"hooks": []})
+    );
+    node.send_messages("den", &["not hers"]).await;
+    node.send_messages("own", &["hers"]).await;
     until_acked(&node, HOOK, 1).await;
     assert_eq!(receiver.texts("own"), ["hers"]);
     assert_eq!(receiver.all().len(), 1);
@@ -319,7 +327,7 @@ async fn without_hooks_or_changes_the_store_is_left_alone() {
         tokio::time::sleep(Duration::from_secs(60)).await;
         std::mem::take(&mut *node.replica.reads.lock().unwrap()).len()
     };
-    node.say("hall", &["nobody has a hook"]).await;
+    node.send_messages("hall", &["nobody has a hook"]).await;
     assert_eq!(reads_in_a_minute().await, 0);
     put(&node, HOOK, receiver.settings("/")).await;
     assert_ne!(reads_in_a_minute().await, 0);
@@ -337,12 +345,12 @@ async fn unwanted_writes_cost_hooks_nothing_and_are_skipped_before_the_journal_i
         settings[field] = value;
         put(&node, hook, settings).await;
     }
-    until(async || is_measured(&node, "quorate_hooks_running 2").await).await;
+    until(async || has_metric(&node, "quorate_hooks_running 2").await).await;
     tokio::time::sleep(Duration::from_secs(1)).await;
-    assert_eq!(questions_during_sends(&node, "hall").await, 0);
+    assert_eq!(reads_during_sends(&node, "hall").await, 0);
     node.replica.set_clock_ahead(60_000);
     tokio::time::sleep(Duration::from_secs(30)).await;
     let hooks = node.get("/v1/hooks").await.json();
-    assert_eq!(each(&hooks["hooks"], "/behind"), [0, 0]);
+    assert_eq!(pluck(&hooks["hooks"], "/behind"), [0, 0]);
     assert!(receiver.all().is_empty());
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
-use crate::caller::in_time;
-use crate::sockets::{SHORT, Served};
+use crate::caller::with_timeout;
+use crate::sockets::{SHORT, TestServer};
 
 const DATA: u8 = 0;
 const HEADERS: u8 = 1;
@@ -70,7 +70,7 @@ struct Frame {
 
 impl Peer {
     /// Connects, and sends the preface and empty settings.
-    async fn of(node: &Served) -> Self {
+    async fn of(node: &TestServer) -> Self {
         let mut socket = node.connect().await;
         let mut hello = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
         hello.extend(frame(SETTINGS, 0, 0, &[]));
@@ -86,7 +86,7 @@ impl Peer {
 
     async fn read(&mut self) -> Option<Frame> {
         let read = &mut self.read;
-        in_time(async {
+        with_timeout(async {
             let mut head = [0; 9];
             read.read_exact(&mut head).await.ok()?;
             let mut payload = vec![0; u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize];
@@ -124,10 +124,10 @@ impl Peer {
 }
 
 /// Writes the bytes repeatedly until the node closes the connection. Returns the code of its GOAWAY, if it sent one.
-async fn flood(node: &Served, bytes: &[u8]) -> Option<u32> {
+async fn flood(node: &TestServer, bytes: &[u8]) -> Option<u32> {
     let Peer { mut read, mut write } = Peer::of(node).await;
     let mut answers = Vec::new();
-    in_time(async {
+    with_timeout(async {
         let write = async { while write.write_all(bytes).await.is_ok() {} };
         let read = async { while read.read_buf(&mut answers).await.is_ok_and(|read| read > 0) {} };
         tokio::join!(write, read)
@@ -146,7 +146,7 @@ async fn flood(node: &Served, bytes: &[u8]) -> Option<u32> {
 
 #[tokio::test]
 async fn a_connection_without_a_complete_request_times_out() {
-    let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.header_read_timeout = SHORT).await;
     let mut peer = Peer::of(&node).await;
     peer.until_closed().await;
     // A header block that is never continued, and a HEADERS frame that is cut off.
@@ -165,8 +165,8 @@ async fn a_connection_without_a_complete_request_times_out() {
 
 #[tokio::test]
 async fn a_connection_is_reused_and_times_out_when_idle_despite_pings() {
-    let node = Served::start(|limits| limits.keep_alive_timeout = SHORT).await;
-    node.room().await;
+    let node = TestServer::start(|limits| limits.keep_alive_timeout = SHORT).await;
+    node.create_hall().await;
     let mut peer = Peer::of(&node).await;
     for stream in [1, 3] {
         peer.send(&get(stream)).await;
@@ -174,7 +174,7 @@ async fn a_connection_is_reused_and_times_out_when_idle_despite_pings() {
     }
     let ping = frame(PING, 0, 0, &[0; 8]);
     let mut pings = tokio::time::interval(SHORT / 10);
-    in_time(async {
+    with_timeout(async {
         loop {
             pings.tick().await;
             if !peer.send(&ping).await {
@@ -189,8 +189,8 @@ async fn a_connection_is_reused_and_times_out_when_idle_despite_pings() {
 
 #[tokio::test]
 async fn floods_of_frames_end_their_connection() {
-    let node = Served::start(|_| ()).await;
-    node.room().await;
+    let node = TestServer::start(|_| ()).await;
+    node.create_hall().await;
     let many = |one: Vec<u8>| one.repeat(1000);
     flood(&node, &many(frame(PING, 0, 0, &[0; 8]))).await;
     flood(&node, &many(frame(SETTINGS, 0, 0, &[]))).await;
@@ -203,13 +203,13 @@ async fn floods_of_frames_end_their_connection() {
     let mut endless = frame(HEADERS, 0, 1, &head(false, "/v1/rooms"));
     endless.extend(many(frame(CONTINUATION, 0, 1, &[])));
     assert_eq!(flood(&node, &endless).await, Some(ENHANCE_YOUR_CALM));
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn rapid_resets_close_the_connection() {
-    let node = Served::start(|_| ()).await;
-    node.room().await;
+    let node = TestServer::start(|_| ()).await;
+    node.create_hall().await;
     let begun_and_reset = |stream: u32| [get(stream), frame(RST_STREAM, 0, stream, &8_u32.to_be_bytes())].concat();
     let all: Vec<u8> = (0..20_000).flat_map(|n| begun_and_reset(2 * n + 1)).collect();
     let mut peer = Peer::of(&node).await;
@@ -217,13 +217,13 @@ async fn rapid_resets_close_the_connection() {
     assert_eq!(peer.until_closed().await, Some(ENHANCE_YOUR_CALM));
     node.until_metric(r#"quorate_http_requests_in_flight{class="reads"} 0"#)
         .await;
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn more_requests_at_once_than_a_connection_may_have() {
-    let node = Served::start(|_| ()).await;
-    node.room().await;
+    let node = TestServer::start(|_| ()).await;
+    node.create_hall().await;
     node.replica.hold(true);
     let mut peer = Peer::of(&node).await;
     let all: Vec<u8> = (0..300).flat_map(|n| get(2 * n + 1)).collect();
@@ -240,13 +240,13 @@ async fn more_requests_at_once_than_a_connection_may_have() {
     node.until_metric(r#"quorate_http_requests_in_flight{class="reads"} 0"#)
         .await;
     node.replica.hold(false);
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn a_slow_body_is_a_408_and_the_connection_stays_open() {
-    let node = Served::start(|limits| (limits.body_read_timeout, limits.body_window) = (10 * SHORT, SHORT)).await;
-    node.room().await;
+    let node = TestServer::start(|limits| (limits.body_read_timeout, limits.body_window) = (10 * SHORT, SHORT)).await;
+    node.create_hall().await;
     let mut peer = Peer::of(&node).await;
     peer.send(&frame(HEADERS, END_HEADERS, 1, &head(true, "/v1/rooms")))
         .await;

@@ -78,14 +78,17 @@ async fn a_token_signs_its_user_in_and_creates_the_user_once() {
     assert_eq!(again["user"], "ada-2");
     let authorization = bearer(&again);
     let own = [("authorization", authorization.as_str())];
-    let me = node.ask("GET", "/v1/me", &own).await.expect(200).json();
+    let me = node.send_empty("GET", "/v1/me", &own).await.expect(200).json();
     assert_eq!(me["user"], "ada-2");
     let user = node.get("/v1/users/ada-2").await.json();
     assert_eq!(
         (&user["display_name"], &user["avatar"]),
         (&json!("Ada Lovelace"), &json!("https://example.org/ada.png"))
     );
-    let identities = node.ask("GET", "/v1/users/ada-2/identities", &own).await.expect(200);
+    let identities = node
+        .send_empty("GET", "/v1/users/ada-2/identities", &own)
+        .await
+        .expect(200);
     assert_eq!(
         identities.json()["identities"],
         json!([{"issuer": "idp", "subject": "17"}])
@@ -104,7 +107,11 @@ async fn a_new_token_lets_the_session_last_longer() {
     let authorization = bearer(&session);
     let headers = [("authorization", authorization.as_str())];
     let left = async || {
-        let sessions = node.ask("GET", "/v1/sessions", &headers).await.expect(200).json();
+        let sessions = node
+            .send_empty("GET", "/v1/sessions", &headers)
+            .await
+            .expect(200)
+            .json();
         assert_eq!(sessions["sessions"].as_array().unwrap().len(), 1);
         sessions["sessions"][0]["expires_in_ms"].as_u64().unwrap()
     };
@@ -190,7 +197,7 @@ async fn a_user_links_and_unlinks_their_own_identity() {
         .expect(204);
     assert_eq!(sign_in(&node, &jwt("17")).await.expect(201).json()["user"], "ada");
     let unlink = "/v1/users/ada/identities?issuer=idp&subject=17";
-    node.ask("DELETE", unlink, &own).await.expect(204);
+    node.send_empty("DELETE", unlink, &own).await.expect(204);
     assert_eq!(sign_in(&node, &jwt("17")).await.expect(201).json()["user"], "17");
 }
 

@@ -3,15 +3,15 @@
 use quorate_state_machine::{Command, NewMessage, SendMessages};
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply, in_time};
-use crate::stream::{Event, Stream, limits, until};
+use crate::caller::{Node, Reply, with_timeout};
+use crate::stream::{Event, Stream, limits, until_metric};
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
 /// Returns a node with three groups: `den` (ann), `tea` (ann and bob) and `pub` (bob).
 async fn node() -> Node {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for (room, members) in [("tea", json!(["ann", "bob"])), ("pub", json!(["bob"]))] {
         let body = json!({"room": room, "kind": "group", "members": members});
         node.post("/v1/rooms", body).await.expect(201);
@@ -20,7 +20,7 @@ async fn node() -> Node {
 }
 
 async fn ask(node: &Node, who: (&str, &str), path: &str) -> Reply {
-    node.ask("GET", path, &[who]).await
+    node.send_empty("GET", path, &[who]).await
 }
 
 async fn overview(node: &Node, who: (&str, &str), query: &str) -> Value {
@@ -55,8 +55,8 @@ fn event_lines(sync: &Value) -> Vec<String> {
 #[tokio::test]
 async fn an_overview_has_the_newest_first() {
     let node = node().await;
-    node.say("den", &["one"]).await;
-    node.say("pub", &["two"]).await;
+    node.send_messages("den", &["one"]).await;
+    node.send_messages("pub", &["two"]).await;
     let all = overview(&node, ANN, "").await;
     assert_eq!(rooms(&all), ["den", "tea"]);
     let den = &all["rooms"][0];
@@ -64,15 +64,18 @@ async fn an_overview_has_the_newest_first() {
     assert_eq!((&den["role"], &den["last_seq"]), (&json!("member"), &json!(1)));
     assert!(all["rooms"][1].get("last_message").is_none());
 
-    node.say("tea", &["three"]).await;
+    node.send_messages("tea", &["three"]).await;
     let first = overview(&node, ANN, "?limit=1").await;
     assert_eq!(rooms(&first), ["tea"]);
     // A change between two pages is delivered by the feed, which resumes from the first page's position.
-    node.say("den", &["four"]).await;
+    node.send_messages("den", &["four"]).await;
     let cursor = first["next_cursor"].as_str().unwrap();
     let second = overview(&node, ANN, &format!("?limit=1&cursor={cursor}")).await;
     assert_eq!((rooms(&second), &second["position"]), (vec![], &first["position"]));
-    assert_eq!(event_lines(&sync(&node, ANN, &first["position"], "").await), ["message den 2"]);
+    assert_eq!(
+        event_lines(&sync(&node, ANN, &first["position"], "").await),
+        ["message den 2"]
+    );
 
     let one = overview(&node, ANN, "?room=den").await;
     assert_eq!(one["rooms"][0]["last_message"]["text"], "four");
@@ -85,17 +88,21 @@ async fn an_overview_has_the_newest_first() {
 async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
     let node = node().await;
     let start = overview(&node, ANN, "").await["position"].clone();
-    node.say("den", &["one"]).await;
-    node.say("tea", &["two"]).await;
-    node.say("pub", &["three"]).await;
+    node.send_messages("den", &["one"]).await;
+    node.send_messages("tea", &["two"]).await;
+    node.send_messages("pub", &["three"]).await;
     let patch = json!({"text": "uno"}).to_string();
     node.send("PATCH", "/v1/rooms/den/messages/1", &[], patch)
         .await
         .expect(200);
-    node.ask("PUT", "/v1/rooms/pub/members/ann", &[]).await.expect(201);
-    node.say("pub", &["four"]).await;
-    node.ask("DELETE", "/v1/rooms/tea/members/ann", &[]).await.expect(204);
-    node.say("tea", &["five"]).await;
+    node.send_empty("PUT", "/v1/rooms/pub/members/ann", &[])
+        .await
+        .expect(201);
+    node.send_messages("pub", &["four"]).await;
+    node.send_empty("DELETE", "/v1/rooms/tea/members/ann", &[])
+        .await
+        .expect(204);
+    node.send_messages("tea", &["five"]).await;
     let expected = [
         "message den 1",
         "message tea 1",
@@ -112,7 +119,11 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
         .filter(|line| **line != "message tea 1")
         .map(|t| (*t).to_owned())
         .collect();
-    assert_eq!(event_lines(&all), mine, "after leaving a room, ann gets only its `left` event");
+    assert_eq!(
+        event_lines(&all),
+        mine,
+        "after leaving a room, ann gets only its `left` event"
+    );
     assert_eq!(all["events"][2]["data"]["summary"]["last_message"]["text"], "four");
     assert_eq!(all["more"], false);
     for (n, event) in all["events"].as_array().unwrap().iter().enumerate() {
@@ -134,14 +145,14 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
         );
         assert_eq!(event.id, polled["position"]);
     }
-    node.say("den", &["six"]).await;
-    node.say("tea", &["seven"]).await;
-    node.say("pub", &["eight"]).await;
+    node.send_messages("den", &["six"]).await;
+    node.send_messages("tea", &["seven"]).await;
+    node.send_messages("pub", &["eight"]).await;
     let live = stream.take(2).await;
     let seen = |event: &Event| event.data["text"].as_str().unwrap().to_owned();
     assert_eq!(live.iter().map(seen).collect::<Vec<_>>(), ["six", "eight"]);
     // An open stream also reports that a room was deleted.
-    node.ask("DELETE", "/v1/rooms/pub", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/pub", &[]).await.expect(204);
     assert_eq!(stream.take(1).await[0].event, "left");
 }
 
@@ -152,9 +163,9 @@ async fn a_long_poll_waits_for_the_first_event() {
     assert_eq!(event_lines(&start), Vec::<String>::new());
     let waiting = sync(&node, BOB, &start["position"], "&wait_ms=60000");
     let (received, ()) = tokio::join!(waiting, async {
-        until(&node, r#"quorate_http_requests_in_flight{class="waits"} 1"#).await;
-        node.say("den", &["not for bob"]).await;
-        node.say("pub", &["for bob"]).await;
+        until_metric(&node, r#"quorate_http_requests_in_flight{class="waits"} 1"#).await;
+        node.send_messages("den", &["not for bob"]).await;
+        node.send_messages("pub", &["for bob"]).await;
     });
     assert_eq!(event_lines(&received), ["message pub 1"]);
     let nothing = sync(&node, BOB, &received["position"], "&wait_ms=1").await;
@@ -164,7 +175,7 @@ async fn a_long_poll_waits_for_the_first_event() {
 /// The messages overflow the queue of a reader that does not read, and a bookmark is due every millisecond.
 #[tokio::test]
 async fn a_slow_reader_misses_nothing() {
-    let node = Node::furnished_with(limits(|limits| {
+    let node = Node::with_fixtures_and(limits(|limits| {
         limits.bookmark_interval = std::time::Duration::from_millis(1);
     }))
     .await;
@@ -172,10 +183,10 @@ async fn a_slow_reader_misses_nothing() {
     stream.expect("bookmark").await;
     let text = "x".repeat(2000);
     for _ in 0..700 {
-        node.say("den", &[text.as_str()]).await;
+        node.send_messages("den", &[text.as_str()]).await;
     }
     let mut seqs = Vec::new();
-    in_time(async {
+    with_timeout(async {
         while seqs.last() != Some(&700) {
             let event = stream.next().await.expect("the stream is still open");
             if event.event == "message" {
@@ -203,8 +214,8 @@ async fn a_reader_that_is_far_behind_gets_its_own_events() {
         messages: vec![message],
         batch: true,
     });
-    node.replica.apply_at_once(vec![other; 6000]);
-    node.say("tea", &["three"]).await;
+    node.replica.apply_as_root(vec![other; 6000]);
+    node.send_messages("tea", &["three"]).await;
 
     let (mut position, mut received) = (seen, Vec::new());
     loop {
@@ -225,10 +236,10 @@ async fn a_deleted_user_receives_no_more_messages() {
     let node = node().await;
     let mut stream = Stream::open(&node, "/v1/stream", &[BOB]).await;
     stream.expect("bookmark").await;
-    node.ask("DELETE", "/v1/users/bob", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/users/bob", &[]).await.expect(204);
     node.post("/v1/users", json!({"user": "bob"})).await.expect(201);
-    node.say("pub", &["for members"]).await;
-    in_time(async {
+    node.send_messages("pub", &["for members"]).await;
+    with_timeout(async {
         while let Some(event) = stream.next().await {
             assert_ne!(event.event, "message", "{event:?}");
         }
@@ -238,13 +249,13 @@ async fn a_deleted_user_receives_no_more_messages() {
 
 #[tokio::test]
 async fn a_feed_sends_bookmarks_checks_positions_and_ends_on_shutdown() {
-    let node = Node::furnished_with(limits(|limits| {
+    let node = Node::with_fixtures_and(limits(|limits| {
         limits.bookmark_interval = std::time::Duration::from_millis(10);
     }))
     .await;
     let mut stream = Stream::open(&node, "/v1/stream", &[ANN]).await;
     let first = stream.expect("bookmark").await;
-    node.say("hall", &["ann is not in there"]).await;
+    node.send_messages("hall", &["ann is not in there"]).await;
     let now = node.get("/v1/rooms").await.header("x-quorate-position").to_owned();
     while stream.expect("bookmark").await.id != now {}
     assert_ne!(first.id, now);

@@ -4,7 +4,7 @@ use quorate_api::ApiConfig;
 use serde_json::{Value, json};
 
 use crate::caller::{Node, Reply};
-use crate::changes::{BOB, each};
+use crate::changes::{BOB, pluck};
 
 const ALL: &str = "/v1/rooms/den/incoming";
 const HELLO: &str = r#"{"text":"hello"}"#;
@@ -28,7 +28,7 @@ async fn messages(node: &Node) -> Value {
 
 #[tokio::test]
 async fn the_url_has_the_origin_of_the_callers_request() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for (said, origin) in [
         ("", "http://inner"),
         ("x-forwarded-proto: HTTPS, http", "https://inner"),
@@ -58,11 +58,11 @@ async fn the_url_has_the_origin_of_the_callers_request() {
 
 #[tokio::test]
 async fn the_url_alone_authorizes_posts_in_slacks_format() {
-    let open = Node::furnished().await;
+    let open = Node::with_fixtures().await;
     let path = create(&open, "builds").await;
     let mut config = ApiConfig::default();
     config.accounts.enforced = true;
-    let enforced = Node::over(open.replica.clone(), config);
+    let enforced = Node::with_replica(open.replica.clone(), config);
     let form = ("content-type", "application/x-www-form-urlencoded");
     for (header, body) in [
         (
@@ -78,9 +78,9 @@ async fn the_url_alone_authorizes_posts_in_slacks_format() {
         );
     }
     let messages = messages(&open).await;
-    assert_eq!(each(&messages, "/text"), ["one", "and two", "three"]);
-    assert_eq!(each(&messages, "/sender"), ["ann"; 3]);
-    assert_eq!(each(&messages, "/attributes/incoming"), ["builds"; 3]);
+    assert_eq!(pluck(&messages, "/text"), ["one", "and two", "three"]);
+    assert_eq!(pluck(&messages, "/sender"), ["ann"; 3]);
+    assert_eq!(pluck(&messages, "/attributes/incoming"), ["builds"; 3]);
 
     let secret = path.rsplit('_').next().unwrap();
     let metrics = String::from_utf8(open.get("/metrics").await.body).unwrap()
@@ -93,10 +93,10 @@ async fn the_url_alone_authorizes_posts_in_slacks_format() {
 
 #[tokio::test]
 async fn a_url_that_is_wrong_replaced_or_deleted_costs_no_command() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let (replaced, deleted) = (create(&node, "a").await, create(&node, "b").await);
     let good = create(&node, "a").await;
-    node.ask("DELETE", &format!("{ALL}/b"), &[]).await.expect(204);
+    node.send_empty("DELETE", &format!("{ALL}/b"), &[]).await.expect(204);
     node.send("POST", ALL, &[BOB], r#"{"name":"c"}"#).await.expect(403);
     node.replica.writes.lock().unwrap().clear();
     for path in [
@@ -120,7 +120,7 @@ async fn a_url_that_is_wrong_replaced_or_deleted_costs_no_command() {
 
 #[tokio::test]
 async fn a_key_belongs_to_its_hook() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let (one, other, key) = (
         create(&node, "a").await,
         create(&node, "b").await,
@@ -131,14 +131,14 @@ async fn a_key_belongs_to_its_hook() {
     }
     let changed = node.send("POST", &one, &[key], r#"{"text":"other"}"#).await;
     changed.problem(422, "idempotency_mismatch");
-    assert_eq!(each(&messages(&node).await, "/attributes/incoming"), ["a", "b"]);
+    assert_eq!(pluck(&messages(&node).await, "/attributes/incoming"), ["a", "b"]);
 }
 
 #[tokio::test]
 async fn posts_count_for_their_sender_and_wrong_tokens_for_nobody() {
     let mut config = ApiConfig::default();
     (config.limits.user_requests_per_s, config.limits.user_requests_burst) = (1, 3);
-    let node = Node::furnished_with(config).await;
+    let node = Node::with_fixtures_and(config).await;
     let path = create(&node, "a").await;
     for (path, status) in [("/in/wrong", 404), (&path, 200)] {
         let mut statuses = Vec::new();

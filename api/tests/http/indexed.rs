@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use quorate_search::{Options, Running, Search, Source};
+use quorate_search::{Options, Search, SearchIndexer, Source};
 use quorate_state_machine::{Memory, View};
 use tempfile::TempDir;
 
-pub(crate) struct Indexed {
-    running: Running,
+pub(crate) struct TestIndex {
+    running: SearchIndexer,
     source: TestSource,
     folder: TempDir,
 }
@@ -22,7 +22,7 @@ struct TestSource {
     panics: Arc<AtomicBool>,
 }
 
-impl Indexed {
+impl TestIndex {
     pub(crate) fn new(state: Arc<Mutex<Memory>>, steps: u64, change: impl FnOnce(&mut Options)) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let mut options = Options::new(folder.path().join("search"), "store".to_owned());
@@ -33,7 +33,7 @@ impl Indexed {
             panics: Arc::default(),
             reads: Arc::default(),
         };
-        let running = Running::start(options, source.clone()).unwrap();
+        let running = SearchIndexer::start(options, source.clone()).unwrap();
         Self {
             running,
             source,
@@ -50,7 +50,7 @@ impl Indexed {
     }
 
     /// Simulates disk space for only this many more indexing steps or merges.
-    pub(crate) fn allow(&self, steps: u64) {
+    pub(crate) fn allow_steps(&self, steps: u64) {
         self.source.steps.store(steps, Ordering::Relaxed);
     }
 

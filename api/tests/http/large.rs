@@ -5,7 +5,7 @@ use quorate_api::{Accounts, ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::caller::{Node, in_time, request};
+use crate::caller::{Node, request, with_timeout};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];
@@ -14,7 +14,7 @@ const BOB: [(&str, &str); 1] = [("x-quorate-user", "bob")];
 async fn node(change: impl FnOnce(&mut Limits)) -> Node {
     let mut config = ApiConfig::default();
     change(&mut config.limits);
-    Node::furnished_with(config).await
+    Node::with_fixtures_and(config).await
 }
 
 fn long_message() -> String {
@@ -68,7 +68,7 @@ async fn one_caller_gets_a_quarter_of_the_budget_of_bodies() {
 }
 
 async fn until(holds: impl Fn() -> bool) {
-    in_time(async {
+    with_timeout(async {
         while !holds() {
             tokio::task::yield_now().await;
         }
@@ -82,8 +82,8 @@ async fn one_caller_gets_a_quarter_of_the_budget_of_responses() {
     node.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
     let unread = request("GET", MESSAGES, &ANN, Body::empty());
     let unread = node.router.clone().oneshot(unread).await.unwrap();
-    node.ask("GET", MESSAGES, &ANN).await.problem(429, "overloaded");
-    node.ask("GET", MESSAGES, &BOB).await.expect(200);
+    node.send_empty("GET", MESSAGES, &ANN).await.problem(429, "overloaded");
+    node.send_empty("GET", MESSAGES, &BOB).await.expect(200);
 
     let (path, edit) = (format!("{MESSAGES}/1"), long_message().replace("xx", "yy"));
     let unsent = node
@@ -92,7 +92,7 @@ async fn one_caller_gets_a_quarter_of_the_budget_of_responses() {
         .problem(504, "commit_unknown");
     assert_eq!(unsent["outcome"], "unknown");
     drop(unread);
-    assert!(node.ask("GET", &path, &ANN).await.json()["edited_at"].is_string());
+    assert!(node.send_empty("GET", &path, &ANN).await.json()["edited_at"].is_string());
 }
 
 #[tokio::test]
@@ -105,9 +105,9 @@ async fn an_unread_page_above_the_callers_share_leaves_budget_for_others() {
     let unread = node.router.clone().oneshot(unread).await.unwrap();
     assert_eq!(unread.status(), 200);
     let one = format!("{MESSAGES}/1");
-    node.ask("GET", &one, &ANN).await.problem(429, "overloaded");
+    node.send_empty("GET", &one, &ANN).await.problem(429, "overloaded");
     node.get(&one).await.expect(200);
-    node.ask("GET", MESSAGES, &BOB).await.expect(200);
+    node.send_empty("GET", MESSAGES, &BOB).await.expect(200);
 }
 
 /// The page has 30 messages. It is refused both when the limit is exactly 30 and when it is the maximum, 500.
@@ -119,16 +119,16 @@ async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
     }
     let mut config = ApiConfig::default();
     config.limits.answers_bytes_max = 1 << 20;
-    let tight = Node::over(roomy.replica.clone(), config);
+    let tight = Node::with_replica(roomy.replica.clone(), config);
     for limit in [30, 500] {
         let path = format!("{MESSAGES}?limit={limit}");
-        let page = roomy.ask("GET", &path, &BOB).await.expect(200).json();
+        let page = roomy.send_empty("GET", &path, &BOB).await.expect(200).json();
         assert_eq!(page["messages"].as_array().unwrap().len(), 30);
-        tight.ask("GET", &path, &BOB).await.problem(429, "overloaded");
+        tight.send_empty("GET", &path, &BOB).await.problem(429, "overloaded");
     }
     // The refused pages have released their shares of the budget.
     tight
-        .ask("GET", &format!("{MESSAGES}?limit=15"), &BOB)
+        .send_empty("GET", &format!("{MESSAGES}?limit=15"), &BOB)
         .await
         .expect(200);
 }

@@ -11,7 +11,7 @@ use quorate_api::{ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, in_time, request};
+use crate::caller::{Node, Reply, request, with_timeout};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
@@ -19,7 +19,7 @@ const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
 async fn node(change: impl FnOnce(&mut Limits)) -> Node {
     let mut limits = Limits::default();
     change(&mut limits);
-    Node::furnished_with(ApiConfig {
+    Node::with_fixtures_and(ApiConfig {
         limits,
         ..ApiConfig::default()
     })
@@ -27,7 +27,8 @@ async fn node(change: impl FnOnce(&mut Limits)) -> Node {
 }
 
 async fn get_as(node: &Node, user: &str) -> Reply {
-    node.ask("GET", "/v1/rooms/hall", &[("x-quorate-user", user)]).await
+    node.send_empty("GET", "/v1/rooms/hall", &[("x-quorate-user", user)])
+        .await
 }
 
 /// Returns a streamed body, and the sender with which the test feeds it.
@@ -37,7 +38,7 @@ fn body_by_hand() -> (mpsc::Sender<Result<Bytes, std::io::Error>>, Body) {
 }
 
 async fn until(what: impl Fn() -> bool) {
-    in_time(async {
+    with_timeout(async {
         while !what() {
             tokio::task::yield_now().await;
         }
@@ -51,7 +52,7 @@ async fn metric(node: &Node, line: &str) -> bool {
 }
 
 async fn until_metric(node: &Node, line: &str) {
-    in_time(async {
+    with_timeout(async {
         while !metric(node, line).await {
             tokio::task::yield_now().await;
         }
@@ -82,10 +83,13 @@ async fn a_rate_limited_user_gets_retry_after() {
         assert_eq!(node.get("/v1/rooms/hall").await.expect(200).header("ratelimit"), "");
         let ann = [("x-quorate-user", "ann")];
         assert_eq!(
-            node.ask("GET", "/livez", &ann).await.expect(200).header("ratelimit"),
+            node.send_empty("GET", "/livez", &ann)
+                .await
+                .expect(200)
+                .header("ratelimit"),
             ""
         );
-        node.ask("GET", "/v1/nowhere", &ann).await.expect(404);
+        node.send_empty("GET", "/v1/nowhere", &ann).await.expect(404);
     }
 }
 
@@ -120,7 +124,7 @@ async fn fill_class(node: &Node, held: (&str, &str, &str), refused: &[(&str, &st
     let text = |method: &str| if method == "GET" { "" } else { r#"{"text":"a"}"# };
     let arrived = || {
         let replica = &node.replica;
-        let admin = replica.admin.lock().unwrap().asked.len();
+        let admin = replica.admin.lock().unwrap().calls.len();
         replica.reads.lock().unwrap().len() + replica.writes.lock().unwrap().len() + admin
     };
     let before = arrived();
@@ -138,7 +142,7 @@ async fn fill_class(node: &Node, held: (&str, &str, &str), refused: &[(&str, &st
             let now = arrived();
             let sent = node.send(method, path, &[], text(method));
             tokio::pin!(sent);
-            in_time(async {
+            with_timeout(async {
                 while arrived() == now {
                     tokio::select! {
                         biased;
@@ -241,7 +245,7 @@ async fn a_slow_body_is_a_408_before_the_total_time_out() {
             }
         }
     };
-    let reply = in_time(async {
+    let reply = with_timeout(async {
         tokio::select! { reply = sent => reply, () = drip => unreachable!("the sender loops forever") }
     })
     .await;
@@ -260,7 +264,7 @@ async fn bodies_in_memory_have_a_bound_for_the_whole_node() {
         until_metric(&node, r#"quorate_http_requests_in_flight{class="bodies"} 1"#).await;
         // Only the bytes received so far count against the budget, not the announced length.
         let text = json!({"text": "x".repeat(2000)});
-        in_time(async {
+        with_timeout(async {
             loop {
                 let reply = node.post(MESSAGES, text.clone()).await;
                 match reply.status.as_u16() {
@@ -285,7 +289,7 @@ async fn bodies_in_memory_have_a_bound_for_the_whole_node() {
 async fn unread_responses_have_a_bound_for_the_whole_node() {
     let node = node(|limits| limits.answers_bytes_max = 200 << 10).await;
     let text = "x".repeat(60_000);
-    node.say("hall", &[&text, &text]).await;
+    node.send_messages("hall", &[&text, &text]).await;
     let page = || request("GET", MESSAGES, &[], Body::empty());
     let untaken = node.router.clone().oneshot(page()).await.unwrap();
     assert_eq!(untaken.status(), 200);

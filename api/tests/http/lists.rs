@@ -36,7 +36,7 @@ async fn walk(node: &Node, first: &str, list: &str, name: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn every_list_in_pages() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for name in ["张三", "[Nick]|away", "c"] {
         node.post("/v1/users", json!({"user": name})).await.expect(201);
         node.post("/v1/rooms", json!({"room": name, "kind": "public"}))
@@ -44,7 +44,7 @@ async fn every_list_in_pages() {
             .expect(201);
     }
     for user in ["ann", "bob", "c"] {
-        node.ask("PUT", &format!("/v1/rooms/hall/members/{user}"), &[])
+        node.send_empty("PUT", &format!("/v1/rooms/hall/members/{user}"), &[])
             .await
             .expect(201);
     }
@@ -61,9 +61,9 @@ async fn every_list_in_pages() {
 
 #[tokio::test]
 async fn a_user_lists_their_own_rooms() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let rooms = node
-        .ask("GET", "/v1/rooms", &[("x-quorate-user", "ann")])
+        .send_empty("GET", "/v1/rooms", &[("x-quorate-user", "ann")])
         .await
         .expect(200)
         .json();
@@ -73,7 +73,7 @@ async fn a_user_lists_their_own_rooms() {
 
 #[tokio::test]
 async fn cursors_are_opaque_and_checked() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let page = node.get("/v1/users?limit=1").await.expect(200).json();
     let cursor = page["next_cursor"].as_str().unwrap();
     node.get(&format!("/v1/rooms?cursor={cursor}"))

@@ -9,9 +9,9 @@ use quorate_state_machine::{AbandonLock, Command, Envelope};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::caller::{Node, Reply, in_time};
+use crate::caller::{Node, Reply, with_timeout};
 use crate::memory::MemoryReplica;
-use crate::sockets::{Served, read_to_end};
+use crate::sockets::{TestServer, read_to_end};
 
 pub(crate) const DEPLOY: &str = "/v1/locks/deploy";
 
@@ -28,10 +28,10 @@ async fn token(node: &Node, owner: &str) -> u64 {
 }
 
 pub(crate) async fn release(node: &Node, token: u64) -> Reply {
-    node.ask("DELETE", &format!("{DEPLOY}?token={token}"), &[]).await
+    node.send_empty("DELETE", &format!("{DEPLOY}?token={token}"), &[]).await
 }
 
-pub(crate) async fn shown(node: &Node) -> Value {
+pub(crate) async fn get_lock(node: &Node) -> Value {
     node.get(DEPLOY).await.expect(200).json()
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn owners(list: &Value) -> Vec<&str> {
 
 /// Waits until the lock has this many waiters.
 pub(crate) async fn until_waiting(replica: &MemoryReplica, waiters: u32) {
-    in_time(async {
+    with_timeout(async {
         while replica.waiters("deploy") != waiters {
             tokio::task::yield_now().await;
         }
@@ -77,14 +77,14 @@ async fn a_lock_from_its_grant_to_its_release() {
                             "data": {"a": [null], "b": 1}}]})
     );
     // The body changes with time, so there is no 304.
-    node.ask("GET", DEPLOY, &[("if-none-match", read.header("etag"))])
+    node.send_empty("GET", DEPLOY, &[("if-none-match", read.header("etag"))])
         .await
         .expect(200);
 
     release(&node, token + 1).await.problem(412, "lock_lost");
     release(&node, token).await.expect(204);
     release(&node, token).await.problem(412, "lock_lost");
-    let free = shown(&node).await;
+    let free = get_lock(&node).await;
     assert_eq!((&free["holders"], &free["last_token"]), (&json!([]), &json!(token)));
     let next = self::token(&node, "bob").await;
     assert!(next > token);
@@ -131,7 +131,7 @@ async fn waiters_are_served_in_order() {
     let served = std::sync::Mutex::new(vec![("ann", token(&node, "ann").await)]);
     let begin = async {
         until_waiting(&node.replica, 3).await;
-        let queue = shown(&node).await["queue"].clone();
+        let queue = get_lock(&node).await["queue"].clone();
         assert_eq!(owners(&queue), ["bob", "carol", "dave"]);
         let ann = served.lock().unwrap()[0].1;
         release(&node, ann).await.expect(204);
@@ -142,7 +142,7 @@ async fn waiters_are_served_in_order() {
             until_waiting(&node.replica, before).await;
             let granted = acquire(node, owner, 60_000, None).await.expect(200).json();
             let token = granted["token"].as_u64().unwrap();
-            assert_eq!(owners(&shown(node).await["holders"]), [owner]);
+            assert_eq!(owners(&get_lock(node).await["holders"]), [owner]);
             served.lock().unwrap().push((owner, token));
             release(node, token).await.expect(204);
         }
@@ -213,9 +213,9 @@ async fn renewals_begin_the_ttl_anew() {
         .await
         .problem(404, "not_found");
     node.replica.advance(7999);
-    assert_eq!(shown(&node).await["holders"][0]["expires_in_ms"], 1);
+    assert_eq!(get_lock(&node).await["holders"][0]["expires_in_ms"], 1);
     node.replica.advance(1);
-    assert_eq!(shown(&node).await["holders"], json!([]));
+    assert_eq!(get_lock(&node).await["holders"], json!([]));
     node.post(&path, json!({ "token": token }))
         .await
         .problem(412, "lock_lost");
@@ -223,7 +223,7 @@ async fn renewals_begin_the_ttl_anew() {
 
 #[tokio::test]
 async fn a_write_under_a_lock_goes_through_with_the_live_token_only() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let stale = token(&node, "ann").await;
     node.replica.advance(5000);
     let live = token(&node, "bob").await;
@@ -276,7 +276,7 @@ async fn a_retry_with_the_same_key_joins_the_same_wait() {
     };
     let serve = async {
         let is_there = |(envelope, _): &&(Envelope, _)| envelope.idempotency.is_some();
-        in_time(async {
+        with_timeout(async {
             while node.replica.writes.lock().unwrap().iter().filter(is_there).count() < 2 {
                 tokio::task::yield_now().await;
             }
@@ -306,7 +306,7 @@ async fn a_retry_with_the_same_key_joins_the_same_wait() {
 }
 
 /// Sends a waiting lock request on a new connection, which the test may close.
-async fn ask_and_wait(node: &Served, owner: &str, key: Option<&str>) -> tokio::net::TcpStream {
+async fn ask_and_wait(node: &TestServer, owner: &str, key: Option<&str>) -> tokio::net::TcpStream {
     let mut socket = node.connect().await;
     let body = json!({"owner": owner, "ttl_ms": 5000, "wait_ms": 60_000}).to_string();
     let key = key.map_or(String::new(), |key| format!("idempotency-key: {key}\r\n"));
@@ -317,14 +317,14 @@ async fn ask_and_wait(node: &Served, owner: &str, key: Option<&str>) -> tokio::n
     socket
 }
 
-async fn hold(node: &Served) {
+async fn hold(node: &TestServer) {
     let held = node.request("PUT", DEPLOY, r#"{"owner":"ann","ttl_ms":5000}"#).await;
     assert!(held.starts_with("HTTP/1.1 200 "), "{held}");
 }
 
 #[tokio::test]
 async fn a_waiter_that_disconnects_leaves_the_queue() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     hold(&node).await;
     let bob = ask_and_wait(&node, "bob", None).await;
     until_waiting(&node.replica, 1).await;
@@ -342,18 +342,18 @@ async fn a_waiter_that_disconnects_leaves_the_queue() {
 
 #[tokio::test]
 async fn a_lock_granted_to_a_disconnected_client_is_released() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     // The lock is granted at once, but the response is held back until the client has disconnected.
     node.replica.hold_outcomes(true);
     let bob = ask_and_wait(&node, "bob", None).await;
-    in_time(async {
+    with_timeout(async {
         while node.replica.holder("deploy").is_none() {
             tokio::task::yield_now().await;
         }
     })
     .await;
     drop(bob);
-    in_time(async {
+    with_timeout(async {
         while node.replica.holder("deploy").is_some() {
             tokio::task::yield_now().await;
         }
@@ -364,7 +364,7 @@ async fn a_lock_granted_to_a_disconnected_client_is_released() {
 
 #[tokio::test]
 async fn a_waiter_is_abandoned_when_there_is_a_leader_again() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     hold(&node).await;
     let bob = ask_and_wait(&node, "bob", None).await;
     until_waiting(&node.replica, 1).await;
@@ -380,14 +380,14 @@ async fn a_waiter_is_abandoned_when_there_is_a_leader_again() {
 
 #[tokio::test]
 async fn the_latest_request_with_a_key_owns_the_wait() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     hold(&node).await;
     let first = ask_and_wait(&node, "bob", Some("k1")).await;
     until_waiting(&node.replica, 1).await;
     let before = node.replica.writes.lock().unwrap().len();
     let mut second = ask_and_wait(&node, "bob", Some("k1")).await;
     let writes = async |count| {
-        in_time(async {
+        with_timeout(async {
             while node.replica.writes.lock().unwrap().len() < count {
                 tokio::task::yield_now().await;
             }
@@ -414,7 +414,7 @@ async fn the_latest_request_with_a_key_owns_the_wait() {
 
 #[tokio::test]
 async fn shutdown_ends_waits_with_a_503() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     hold(&node).await;
     let mut unkeyed = ask_and_wait(&node, "bob", None).await;
     until_waiting(&node.replica, 1).await;
@@ -444,7 +444,7 @@ async fn an_unknown_outcome_is_abandoned_but_a_key_gets_time_to_retry() {
             .count()
     };
     let until_abandoned = async |count| {
-        in_time(async {
+        with_timeout(async {
             while abandoned() < count {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
@@ -471,7 +471,7 @@ async fn an_unknown_outcome_is_abandoned_but_a_key_gets_time_to_retry() {
     let again = acquire(&node, "ann", 0, Some("k1")).await.expect(200).json();
     // The retry owns the lock, so abandoning the first attempt does not release it.
     until_abandoned(2).await;
-    assert_eq!(shown(&node).await["holders"][0]["token"], again["token"]);
+    assert_eq!(get_lock(&node).await["holders"][0]["token"], again["token"]);
     assert_eq!(abandoned(), 2);
 }
 
@@ -570,7 +570,7 @@ async fn bad_input_changes_nothing() {
         "?token=1&token=2",
         "?token=1&x=2",
     ] {
-        node.ask("DELETE", &format!("{DEPLOY}{query}"), &[])
+        node.send_empty("DELETE", &format!("{DEPLOY}{query}"), &[])
             .await
             .problem(400, "bad_request");
     }
@@ -578,10 +578,12 @@ async fn bad_input_changes_nothing() {
     node.send("PUT", DEPLOY, &[("x-quorate-user", "nobody")], good())
         .await
         .problem(401, "unauthenticated");
-    node.ask("DELETE", &format!("{DEPLOY}?token=1"), &[])
+    node.send_empty("DELETE", &format!("{DEPLOY}?token=1"), &[])
         .await
         .problem(404, "not_found");
-    node.ask("PATCH", DEPLOY, &[]).await.problem(405, "method_not_allowed");
+    node.send_empty("PATCH", DEPLOY, &[])
+        .await
+        .problem(405, "method_not_allowed");
     // Values exactly at the limits are accepted.
     let largest = json!({"owner": "x".repeat(128), "ttl_ms": 3_600_000, "wait_ms": 3_600_000,
                          "data": "x".repeat(4094)});
@@ -599,17 +601,17 @@ async fn bad_input_changes_nothing() {
 
 #[tokio::test]
 async fn a_user_cannot_release_another_users_lock() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let body = json!({"owner": "ann's laptop", "ttl_ms": 5000}).to_string();
     let granted = node
         .send("PUT", DEPLOY, &[("x-quorate-user", "ann")], body)
         .await
         .expect(200);
     let path = format!("{DEPLOY}?token={}", granted.json()["token"]);
-    node.ask("DELETE", &path, &[("x-quorate-user", "bob")])
+    node.send_empty("DELETE", &path, &[("x-quorate-user", "bob")])
         .await
         .problem(403, "forbidden");
-    node.ask("DELETE", &path, &[("x-quorate-user", "ann")])
+    node.send_empty("DELETE", &path, &[("x-quorate-user", "ann")])
         .await
         .expect(204);
 }

@@ -10,25 +10,25 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use quorate_api::file_store::SharedFileStore;
 use quorate_api::replica::{
-    AdminError, Backup, BackupFile, Change, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, NewNode,
-    NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, Written,
+    AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
+    NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
 use quorate_search::{Options, Search};
-use quorate_state_machine::query::standing;
+use quorate_state_machine::query::progress;
 use quorate_state_machine::{
-    Answered, Ask, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Home, Lock, Memory,
-    MemoryView, NewLife, Outcome, Overlay, Position, Query, Question, RaiseVersion, Revision, RunId, SpaceId, Tick,
-    Topic, VERSION_MAX, apply, audit, hooks, journal, push, query,
+    AnyQuery, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Lock, Memory, MemoryView,
+    NewEpoch, Outcome, Overlay, Position, Query, QueryResult, RaiseVersion, Revision, RunId, SpaceId, Tick, Topic,
+    TypedQuery, VERSION_MAX, WaiterNode, apply, audit, hooks, journal, push, query,
 };
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::files::store::MemoryFiles;
-use crate::indexed::Indexed;
+use crate::indexed::TestIndex;
 
 pub(crate) struct MemoryReplica {
     state: Arc<Mutex<Memory>>,
-    index: OnceLock<Indexed>,
+    index: OnceLock<TestIndex>,
     pub(crate) files: Arc<MemoryFiles>,
     topics: Mutex<BTreeMap<Topic, watch::Sender<u64>>>,
     /// The replicated clock. It advances only when a test advances it.
@@ -41,12 +41,12 @@ pub(crate) struct MemoryReplica {
     /// While `true`, requests wait before they execute.
     held: watch::Sender<bool>,
     /// While `true`, reads wait after they have read the state.
-    answers_held: watch::Sender<bool>,
+    reads_held: watch::Sender<bool>,
     /// While `true`, writes wait after they have been applied.
     outcomes_held: watch::Sender<bool>,
-    /// The number of reads that `answers_held` is holding back.
-    pub(crate) answers_waiting: AtomicUsize,
-    whispers: broadcast::Sender<Bytes>,
+    /// The number of reads that `reads_held` is holding back.
+    pub(crate) reads_waiting: AtomicUsize,
+    gossip: broadcast::Sender<Bytes>,
     /// Whether notifications and hooks are sent. Off by default, because their senders would consume the injected
     /// errors that are meant for requests.
     pub(crate) notifies: AtomicBool,
@@ -61,16 +61,16 @@ pub(crate) struct MemoryReplica {
 #[derive(Default)]
 pub(crate) struct Admin {
     /// The calls so far, each with its deadline if it has one.
-    pub(crate) asked: Vec<(Asked, Option<Instant>)>,
+    pub(crate) calls: Vec<(AdminCall, Option<Instant>)>,
     /// Injected errors. Each call fails with the next one, if there is any.
     pub(crate) faults: VecDeque<AdminError>,
     /// The result of the next `verify` call.
     pub(crate) verification: Option<Verification>,
-    pub(crate) changes: Vec<Change>,
+    pub(crate) changes: Vec<MembershipChange>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Asked {
+pub(crate) enum AdminCall {
     Add(NewNode),
     Remove(u64),
     Transfer(Option<u64>),
@@ -83,12 +83,12 @@ pub(crate) enum Asked {
 impl MemoryReplica {
     pub(crate) fn new() -> Arc<Self> {
         let replica = Self::with(Memory::new(), 1, Arc::default());
-        replica.apply_at_once([Command::RaiseVersion(RaiseVersion { to: VERSION_MAX })]);
+        replica.apply_as_root([Command::RaiseVersion(RaiseVersion { to: VERSION_MAX })]);
         replica
     }
 
     /// Returns an independent replica that starts with a copy of this one's state and clock. They share the file store.
-    pub(crate) fn twin(&self) -> Arc<Self> {
+    pub(crate) fn fork(&self) -> Arc<Self> {
         Self::with(
             self.state().restore(),
             self.elapsed_ms.load(Ordering::Relaxed),
@@ -105,7 +105,7 @@ impl MemoryReplica {
             // A placeholder: `status` reads the real position from the state.
             position: Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(0)),
             elapsed_ms: 0,
-            home: Home { node: 1, run: RunId(1) },
+            home: WaiterNode { node: 1, run: RunId(1) },
         };
         Arc::new(Self {
             state: Arc::new(Mutex::new(state)),
@@ -118,9 +118,9 @@ impl MemoryReplica {
             write_faults: Mutex::default(),
             held: watch::channel(false).0,
             outcomes_held: watch::channel(false).0,
-            answers_held: watch::channel(false).0,
-            answers_waiting: AtomicUsize::new(0),
-            whispers: broadcast::channel(1).0,
+            reads_held: watch::channel(false).0,
+            reads_waiting: AtomicUsize::new(0),
+            gossip: broadcast::channel(1).0,
             notifies: AtomicBool::new(false),
             writes: Mutex::default(),
             reads: Mutex::default(),
@@ -135,9 +135,9 @@ impl MemoryReplica {
     }
 
     /// Returns the search index. The first call starts it, with disk space for `steps` indexing steps.
-    pub(crate) fn index(&self, steps: u64, change: impl FnOnce(&mut Options)) -> &Indexed {
+    pub(crate) fn index(&self, steps: u64, change: impl FnOnce(&mut Options)) -> &TestIndex {
         self.index
-            .get_or_init(|| Indexed::new(self.state.clone(), steps, change))
+            .get_or_init(|| TestIndex::new(self.state.clone(), steps, change))
     }
 
     pub(crate) fn set_state(&self, state: &MemoryView) {
@@ -145,7 +145,7 @@ impl MemoryReplica {
     }
 
     /// Begins a new epoch, as if the state had been restored from a backup.
-    pub(crate) fn begin(&self, mut life: NewLife) {
+    pub(crate) fn begin_epoch(&self, mut life: NewEpoch) {
         let mut state = self.state.lock().unwrap();
         while let Some(changes) = life.next(&*state).unwrap() {
             state.write(changes);
@@ -155,7 +155,7 @@ impl MemoryReplica {
     /// Advances the replicated clock and applies a tick, which removes expired items.
     pub(crate) fn advance(&self, ms: u64) {
         self.elapsed_ms.fetch_add(ms, Ordering::Relaxed);
-        self.apply_at_once([Command::Tick(Tick)]);
+        self.apply_as_root([Command::Tick(Tick)]);
     }
 
     pub(crate) fn fail_next(&self, error: ReplicaError) {
@@ -210,8 +210,8 @@ impl MemoryReplica {
     }
 
     /// Makes reads wait after they have read the state, until called with false.
-    pub(crate) fn hold_answers(&self, held: bool) {
-        self.answers_held.send_replace(held);
+    pub(crate) fn hold_reads(&self, held: bool) {
+        self.reads_held.send_replace(held);
     }
 
     fn fault(&self) -> Result<(), ReplicaError> {
@@ -219,10 +219,10 @@ impl MemoryReplica {
     }
 
     /// Records the call, and fails with the next injected error if there is one.
-    async fn administer(&self, asked: Asked, deadline: Option<Instant>) -> Result<(), AdminError> {
+    async fn administer(&self, asked: AdminCall, deadline: Option<Instant>) -> Result<(), AdminError> {
         let fault = {
             let mut admin = self.admin.lock().unwrap();
-            admin.asked.push((asked, deadline));
+            admin.calls.push((asked, deadline));
             admin.faults.pop_front()
         };
         Self::released(&self.held).await;
@@ -258,7 +258,7 @@ impl MemoryReplica {
     }
 
     /// Applies the commands as root, in one entry.
-    pub(crate) fn apply_at_once(&self, commands: impl IntoIterator<Item = Command>) {
+    pub(crate) fn apply_as_root(&self, commands: impl IntoIterator<Item = Command>) {
         let envelope = |command| Envelope {
             space: SpaceId::MAIN,
             caller: Caller::Root,
@@ -273,7 +273,7 @@ impl MemoryReplica {
     }
 
     /// Queries the state as root.
-    fn ask<Q: Ask>(&self, question: Q) -> Answered<Q::Answer> {
+    fn ask<Q: TypedQuery>(&self, question: Q) -> QueryResult<Q::Answer> {
         let mut asked = Query {
             space: SpaceId::MAIN,
             caller: Caller::Root,
@@ -282,18 +282,18 @@ impl MemoryReplica {
         query(&*self.state.lock().unwrap(), &mut asked).unwrap()
     }
 
-    async fn answer(&self, question: &mut dyn Question, options: ReadOptions) -> Result<(), ReplicaError> {
+    async fn answer(&self, question: &mut dyn AnyQuery, options: ReadOptions) -> Result<(), ReplicaError> {
         self.reads.lock().unwrap().push(options);
         self.fault()?;
         Self::released(&self.held).await;
         let now = {
             let state = self.state.lock().unwrap();
             question.put_to(&*state).unwrap();
-            standing(&*state, SpaceId::MAIN).unwrap()
+            progress(&*state, SpaceId::MAIN).unwrap()
         };
-        self.answers_waiting.fetch_add(1, Ordering::Relaxed);
-        Self::released(&self.answers_held).await;
-        self.answers_waiting.fetch_sub(1, Ordering::Relaxed);
+        self.reads_waiting.fetch_add(1, Ordering::Relaxed);
+        Self::released(&self.reads_held).await;
+        self.reads_waiting.fetch_sub(1, Ordering::Relaxed);
         match options.min_position {
             Some(position) if position.epoch != now.epoch => Err(ReplicaError::PositionExpired),
             Some(position) if position.revision > now.revision => {
@@ -306,7 +306,7 @@ impl MemoryReplica {
 }
 
 impl Replica for MemoryReplica {
-    fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<Written, ReplicaError>> {
+    fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>> {
         async move {
             self.writes.lock().unwrap().push((envelope.clone(), options));
             self.fault()?;
@@ -317,21 +317,21 @@ impl Replica for MemoryReplica {
             let outcome = self.apply(vec![envelope]).pop().unwrap();
             Self::released(&self.outcomes_held).await;
             let position = Position::after(outcome.epoch, SpaceId::MAIN, outcome.revision);
-            Ok(Written { outcome, position })
+            Ok(WriteResult { outcome, position })
         }
         .boxed()
     }
 
     fn read<'a>(
         &'a self,
-        question: &'a mut dyn Question,
+        question: &'a mut dyn AnyQuery,
         options: ReadOptions,
     ) -> BoxFuture<'a, Result<(), ReplicaError>> {
         self.answer(question, options).boxed()
     }
 
     fn is_audited(&self) -> bool {
-        audit::is_kept(&self.state(), SpaceId::MAIN).unwrap()
+        audit::is_enabled(&self.state(), SpaceId::MAIN).unwrap()
     }
 
     fn has_devices(&self) -> bool {
@@ -408,9 +408,9 @@ impl Replica for MemoryReplica {
         .boxed()
     }
 
-    fn add_node(&self, node: NewNode, deadline: Instant) -> BoxFuture<'_, Result<Change, AdminError>> {
+    fn add_node(&self, node: NewNode, deadline: Instant) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
         async move {
-            let change = Change {
+            let change = MembershipChange {
                 kind: if node.replaces.is_some() {
                     ChangeKind::Replace
                 } else {
@@ -421,31 +421,31 @@ impl Replica for MemoryReplica {
                 step: ChangeStep::CatchingUp,
                 detail: "applied 3 of 9 entries".to_owned(),
             };
-            self.administer(Asked::Add(node), Some(deadline)).await?;
+            self.administer(AdminCall::Add(node), Some(deadline)).await?;
             Ok(change)
         }
         .boxed()
     }
 
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
-        self.administer(Asked::Remove(id), Some(deadline)).boxed()
+        self.administer(AdminCall::Remove(id), Some(deadline)).boxed()
     }
 
     fn transfer(&self, to: Option<u64>, deadline: Instant) -> BoxFuture<'_, Result<u64, AdminError>> {
         async move {
-            self.administer(Asked::Transfer(to), Some(deadline)).await?;
+            self.administer(AdminCall::Transfer(to), Some(deadline)).await?;
             Ok(to.unwrap_or(3))
         }
         .boxed()
     }
 
     fn take_snapshot(&self) -> BoxFuture<'_, Result<(), AdminError>> {
-        self.administer(Asked::Snapshot, None).boxed()
+        self.administer(AdminCall::Snapshot, None).boxed()
     }
 
     fn verify(&self, deadline: Instant) -> BoxFuture<'_, Result<Verification, AdminError>> {
         async move {
-            self.administer(Asked::Verify, Some(deadline)).await?;
+            self.administer(AdminCall::Verify, Some(deadline)).await?;
             Ok(self.admin.lock().unwrap().verification.take().unwrap())
         }
         .boxed()
@@ -454,7 +454,7 @@ impl Replica for MemoryReplica {
     /// Returns a backup with one file in two pieces.
     fn begin_backup(&self, _level: Level, deadline: Instant) -> BoxFuture<'_, Result<Backup, AdminError>> {
         async move {
-            self.administer(Asked::Backup, Some(deadline)).await?;
+            self.administer(AdminCall::Backup, Some(deadline)).await?;
             Ok(Backup {
                 id: "0198".to_owned(),
                 node: 1,
@@ -475,7 +475,7 @@ impl Replica for MemoryReplica {
 
     fn read_backup<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>> {
         async move {
-            self.administer(Asked::Piece(piece), None).await?;
+            self.administer(AdminCall::Piece(piece), None).await?;
             match (id, piece) {
                 ("0198", 1) => Ok(Bytes::from_static(b"1234")),
                 ("0198", 2) => Ok(Bytes::from_static(b"567")),
@@ -493,7 +493,7 @@ impl Replica for MemoryReplica {
     fn whisper(&self, _news: Bytes) {}
 
     fn whispers(&self) -> broadcast::Receiver<Bytes> {
-        self.whispers.subscribe()
+        self.gossip.subscribe()
     }
 
     fn shutting_down(&self) -> BoxFuture<'static, ()> {

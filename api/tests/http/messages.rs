@@ -17,7 +17,7 @@ fn seqs(page: &Value) -> Vec<u64> {
 
 #[tokio::test]
 async fn one_message() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let body = json!({"text": "你好\n\u{0}", "client_id": "c1", "kind": "action", "attributes": {"b": 1}});
     let headers = [("x-quorate-user", "ann")];
     let sent = node
@@ -39,7 +39,7 @@ async fn one_message() {
     );
     assert_eq!(read.header("etag"), format!("\"{}\"", answer["rev"]));
     let tag = read.header("etag").to_owned();
-    node.ask("GET", "/v1/rooms/hall/messages/1", &[("if-none-match", &tag)])
+    node.send_empty("GET", "/v1/rooms/hall/messages/1", &[("if-none-match", &tag)])
         .await
         .expect(304);
 
@@ -59,7 +59,7 @@ async fn one_message() {
 
 #[tokio::test]
 async fn a_batch_is_whole_or_nothing() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let batch = "/v1/rooms/hall/messages/batch";
     let import = json!({"messages": [
         {"text": "a", "sender": "ann", "sent_at": "2020-01-01T01:00:00+01:00", "client_id": "1"},
@@ -89,7 +89,7 @@ async fn a_batch_is_whole_or_nothing() {
 
 #[tokio::test]
 async fn every_form_of_a_page() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let empty = node.get(MESSAGES).await.expect(200).json();
     let nothing = json!({"messages": [], "first_seq": 0, "last_seq": 0, "more_before": false, "more_after": false});
     assert_eq!(empty, nothing);

@@ -12,7 +12,7 @@ const IN_PATH: &str = "kim%E2%80%8B";
 
 #[tokio::test]
 async fn new_users_and_rooms_cannot_have_confusable_names() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for name in [INVISIBLE, ".", "..", "\u{2800}", "a\u{202e}b"] {
         for (path, field) in [("/v1/users", "user"), ("/v1/rooms", "room")] {
             let body = match field {
@@ -31,7 +31,7 @@ async fn new_users_and_rooms_cannot_have_confusable_names() {
 
 #[tokio::test]
 async fn an_existing_user_keeps_a_confusable_name() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let user = Command::CreateUser(CreateUser {
         user: INVISIBLE.to_owned(),
         display_name: None,
@@ -39,17 +39,17 @@ async fn an_existing_user_keeps_a_confusable_name() {
         password_hash: None,
         attributes: None,
     });
-    node.replica.apply_at_once([user]);
+    node.replica.apply_as_root([user]);
     // A script that creates the user each day, to ensure that it exists, still gets 409 rather than 400.
     node.post("/v1/users", json!({ "user": INVISIBLE }))
         .await
         .problem(409, "already_exists");
     let path = format!("/v1/users/{IN_PATH}");
     assert_eq!(node.get(&path).await.expect(200).json()["user"], INVISIBLE);
-    node.ask("GET", "/v1/rooms", &[("x-quorate-user", IN_PATH)])
+    node.send_empty("GET", "/v1/rooms", &[("x-quorate-user", IN_PATH)])
         .await
         .expect(200);
-    node.ask("DELETE", &path, &[]).await.expect(204);
+    node.send_empty("DELETE", &path, &[]).await.expect(204);
     node.post("/v1/users", json!({ "user": INVISIBLE }))
         .await
         .problem(400, "bad_request");

@@ -13,7 +13,7 @@ use quorate_state_machine::Command;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::caller::{Node, Reply, in_time};
+use crate::caller::{Node, Reply, with_timeout};
 use crate::stream::Stream;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
@@ -74,7 +74,7 @@ impl Hook {
 }
 
 async fn until(holds: impl AsyncFn() -> bool) {
-    in_time(async {
+    with_timeout(async {
         while !holds().await {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -94,7 +94,7 @@ fn allowing_loopback() -> ApiConfig {
 }
 
 async fn start() -> (Node, Hook) {
-    let node = Node::furnished_with(allowing_loopback()).await;
+    let node = Node::with_fixtures_and(allowing_loopback()).await;
     node.replica.notifies.store(true, Ordering::Relaxed);
     let room = json!({"room": "tea", "kind": "group", "title": "Tea", "members": ["ann", "bob"]});
     node.post("/v1/rooms", room).await.expect(201);
@@ -154,7 +154,7 @@ async fn only_429_and_503_are_retried_and_a_hanging_endpoint_blocks_no_other() {
         hook.expect(name, &["one"]).await;
     }
     hook.expect("redirected", &[]).await;
-    let list = node.ask("GET", "/v1/me/devices", &[ANN]).await.json();
+    let list = node.send_empty("GET", "/v1/me/devices", &[ANN]).await.json();
     let left: Vec<&Value> = list["devices"]
         .as_array()
         .unwrap()
@@ -187,9 +187,9 @@ async fn quiet_hours_are_those_of_the_users_zone() {
         let hours = json!({"from": in_hours(8), "to": in_hours(10), "time_zone": zone});
         let (path, settings) = ("/v1/me/notifications", json!({"level": "all", "quiet_hours": hours}));
         node.send("PUT", path, &[who], settings.to_string()).await.expect(204);
-        assert_eq!(node.ask("GET", path, &[who]).await.json(), settings);
+        assert_eq!(node.send_empty("GET", path, &[who]).await.json(), settings);
     }
-    node.say("tea", &["plain"]).await;
+    node.send_messages("tea", &["plain"]).await;
     hook.expect("bob", &["plain"]).await;
     until_counted(&node, "silent", 1).await;
     hook.expect("ann", &[]).await;
@@ -198,15 +198,15 @@ async fn quiet_hours_are_those_of_the_users_zone() {
 #[tokio::test]
 async fn only_one_of_two_apparent_leaders_sends() {
     let (node, hook) = start().await;
-    let _deposed = Node::over(node.replica.clone(), allowing_loopback());
+    let _deposed = Node::with_replica(node.replica.clone(), allowing_loopback());
     hook.add(&node, ANN, "ann").await;
     mention_both(&node, "one").await;
     // Both nodes find the notification before either claims it, and the first claim has to be retried.
-    node.replica.hold_answers(true);
-    until(async || node.replica.answers_waiting.load(Ordering::Relaxed) == 2).await;
+    node.replica.hold_reads(true);
+    until(async || node.replica.reads_waiting.load(Ordering::Relaxed) == 2).await;
     node.replica
         .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
-    node.replica.hold_answers(false);
+    node.replica.hold_reads(false);
     until(async || claims(&node) >= 3).await;
     mention_both(&node, "two").await;
     hook.expect("ann", &["one", "two"]).await;
@@ -217,7 +217,7 @@ async fn a_forbidden_address_is_not_reached_by_host_name_or_by_ip() {
     let (lenient, hook) = start().await;
     lenient.replica.set_status(|status| status.state = RaftState::Follower);
     hook.add(&lenient, ANN, "allowed-earlier").await;
-    let node = Node::over(lenient.replica.twin(), ApiConfig::default());
+    let node = Node::with_replica(lenient.replica.fork(), ApiConfig::default());
     node.replica.notifies.store(true, Ordering::Relaxed);
     for host in ["127.0.0.1", "0x7f.1", "2130706433", "127.0.0.1.", "[::ffff:127.0.0.1]"] {
         let problem = hook.register(&node, ANN, host, "d").await.problem(400, "bad_request");
@@ -243,7 +243,7 @@ async fn without_devices_or_changes_the_store_is_left_alone() {
     assert_eq!(after_a_minute().await, (0, 0));
     hook.add(&node, ANN, "ann").await;
     after_a_minute().await;
-    node.say("tea", &["calls", "nobody"]).await;
+    node.send_messages("tea", &["calls", "nobody"]).await;
     assert_eq!(after_a_minute().await.0, 1, "one claim advances the mark");
     assert_eq!(after_a_minute().await, (1, 0));
 }

@@ -107,7 +107,10 @@ async fn every_operation_is_fully_described() {
     for (method, path, operation) in operations(document) {
         let what = format!("{method} {path}");
         let id = operation["operationId"].as_str().unwrap();
-        assert!(!id.is_empty() && ids.insert(id), "{what}: {id:?} is empty or a duplicate");
+        assert!(
+            !id.is_empty() && ids.insert(id),
+            "{what}: {id:?} is empty or a duplicate"
+        );
         assert!(!operation["summary"].as_str().unwrap().is_empty(), "{what}");
         let tag = &operation["tags"][0];
         let tags = document["tags"].as_array().unwrap();
@@ -136,10 +139,10 @@ async fn every_operation_is_fully_described() {
 /// methods each path really has.
 #[tokio::test]
 async fn the_routes_are_those_of_the_document() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let document = contract::document().await;
     for (path, item) in document["paths"].as_object().unwrap() {
-        let reply = node.ask("FROB", &some_path(path), &[]).await;
+        let reply = node.send_empty("FROB", &some_path(path), &[]).await;
         let allowed: BTreeSet<String> = reply.header("allow").split(',').map(str::to_owned).collect();
         let mut described: BTreeSet<String> = item.as_object().unwrap().keys().map(|key| key.to_uppercase()).collect();
         if described.contains("GET") {
@@ -421,8 +424,8 @@ async fn every_route_responds_as_documented() {
     let document = contract::document().await;
     let mut asked = BTreeSet::new();
     for users in ["/v1/users", "/api/users"] {
-        let node = Node::furnished().await;
-        node.say("hall", &["one", "two"]).await;
+        let node = Node::with_fixtures().await;
+        node.send_messages("hall", &["one", "two"]).await;
         let mut token = 0;
         for (method, path, body, status) in successes() {
             let verification = Verification {
@@ -438,7 +441,7 @@ async fn every_route_responds_as_documented() {
                     let body = body.to_string().replace(&format!("\"{TOKEN}\""), &granted);
                     node.send(method, &path, &[], body).await
                 }
-                None => node.ask(method, &path, &[]).await,
+                None => node.send_empty(method, &path, &[]).await,
             };
             assert_eq!(reply.status, status, "{method} {path}");
             if method == "PUT" && path == "/v1/locks/deploy" && status == 200 {

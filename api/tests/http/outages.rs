@@ -11,7 +11,7 @@ const MESSAGES: &str = "/v1/rooms/hall/messages";
 
 #[tokio::test]
 async fn redirects_keep_path_and_query() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     node.replica.fail_next(ReplicaError::Redirect {
         client_url: "http://127.0.0.1:7102".to_owned(),
     });
@@ -24,9 +24,9 @@ async fn redirects_keep_path_and_query() {
 
 #[tokio::test]
 async fn time_outs_are_passed_to_the_replica_and_also_enforced_by_the_api() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let begun = Instant::now();
-    node.ask("GET", MESSAGES, &[("request-timeout-ms", "60000")])
+    node.send_empty("GET", MESSAGES, &[("request-timeout-ms", "60000")])
         .await
         .expect(200);
     let deadline = node.replica.reads.lock().unwrap().last().unwrap().deadline;
@@ -35,7 +35,7 @@ async fn time_outs_are_passed_to_the_replica_and_also_enforced_by_the_api() {
     node.replica.hold(true);
     let quickly = [("request-timeout-ms", "1")];
     let write = node.send("POST", MESSAGES, &quickly, r#"{"text":"a"}"#);
-    let read = node.ask("GET", MESSAGES, &quickly);
+    let read = node.send_empty("GET", MESSAGES, &quickly);
     let (write, read) = tokio::join!(write, read);
     write.problem(504, "commit_unknown");
     read.problem(503, "not_ready");

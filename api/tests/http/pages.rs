@@ -11,7 +11,7 @@ const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
 /// Returns a node with the group `club`, which has ann, bob and three messages.
 async fn club() -> Node {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     create_club(&node).await;
     node
 }
@@ -19,11 +19,11 @@ async fn club() -> Node {
 async fn create_club(node: &Node) {
     let room = json!({"room": "club", "kind": "group", "members": ["ann", "bob"]});
     node.post("/v1/rooms", room).await.expect(201);
-    node.say("club", &["one", "two", "three"]).await;
+    node.send_messages("club", &["one", "two", "three"]).await;
 }
 
 async fn texts(node: &Node, who: (&str, &str)) -> Vec<Value> {
-    let page = node.ask("GET", PAGE, &[who]).await.expect(200).json();
+    let page = node.send_empty("GET", PAGE, &[who]).await.expect(200).json();
     let messages = page["messages"].as_array().unwrap();
     messages.iter().map(|message| message["text"].clone()).collect()
 }
@@ -44,8 +44,8 @@ async fn counts(node: &Node) -> (u64, u64) {
 #[tokio::test]
 async fn a_page_is_encoded_once_and_then_served_from_the_cache() {
     let node = club().await;
-    let first = node.ask("GET", PAGE, &[ANN]).await.expect(200);
-    let second = node.ask("GET", PAGE, &[BOB]).await.expect(200);
+    let first = node.send_empty("GET", PAGE, &[ANN]).await.expect(200);
+    let second = node.send_empty("GET", PAGE, &[BOB]).await.expect(200);
     assert_eq!(first.body, second.body);
     assert_eq!(counts(&node).await, (3, 3));
     // Read a part of the cached page, then a page that extends beyond it.
@@ -59,7 +59,7 @@ async fn a_page_is_encoded_once_and_then_served_from_the_cache() {
         ),
         (&json!("two"), &json!(2), &json!(true), &json!(true))
     );
-    node.say("club", &["four"]).await;
+    node.send_messages("club", &["four"]).await;
     assert_eq!(texts(&node, ANN).await, ["one", "two", "three", "four"]);
     assert_eq!(counts(&node).await, (4, 7));
     // Each message in the page equals that message read on its own.
@@ -77,15 +77,15 @@ async fn the_cache_serves_no_stale_message_after_an_edit_redaction_or_deletion()
     let edit = json!({"text": "another"}).to_string();
     node.send("PATCH", &format!("{PAGE}/1"), &[], edit).await.expect(200);
     assert_eq!(texts(&node, ANN).await, ["another", "two", "three"]);
-    node.ask("DELETE", &format!("{PAGE}/2"), &[]).await.expect(204);
+    node.send_empty("DELETE", &format!("{PAGE}/2"), &[]).await.expect(204);
     assert_eq!(texts(&node, ANN).await, [json!("another"), json!(null), json!("three")]);
     let page = node.get(PAGE).await;
     assert!(!String::from_utf8_lossy(&page.body).contains("two"));
 
-    node.ask("DELETE", "/v1/rooms/club", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/club", &[]).await.expect(204);
     node.get(PAGE).await.problem(404, "not_found");
     create_club(&node).await;
-    node.say("club", &["new"]).await;
+    node.send_messages("club", &["new"]).await;
     assert_eq!(texts(&node, ANN).await, ["one", "two", "three", "new"]);
 }
 
@@ -95,14 +95,18 @@ async fn a_page_that_others_have_read_is_for_members_only() {
     node.post("/v1/users", json!({"user": "eve"})).await.expect(201);
     let eve = ("x-quorate-user", "eve");
     assert_eq!(texts(&node, ANN).await.len(), 3);
-    node.ask("GET", PAGE, &[eve]).await.problem(403, "not_a_member");
-    node.ask("GET", PAGE, &[("x-quorate-user", "nobody")])
+    node.send_empty("GET", PAGE, &[eve]).await.problem(403, "not_a_member");
+    node.send_empty("GET", PAGE, &[("x-quorate-user", "nobody")])
         .await
         .problem(401, "unauthenticated");
-    node.ask("PUT", "/v1/rooms/club/members/eve", &[]).await.expect(201);
+    node.send_empty("PUT", "/v1/rooms/club/members/eve", &[])
+        .await
+        .expect(201);
     assert_eq!(texts(&node, eve).await.len(), 3);
-    node.ask("DELETE", "/v1/rooms/club/members/eve", &[]).await.expect(204);
-    node.ask("GET", PAGE, &[eve]).await.problem(403, "not_a_member");
+    node.send_empty("DELETE", "/v1/rooms/club/members/eve", &[])
+        .await
+        .expect(204);
+    node.send_empty("GET", PAGE, &[eve]).await.problem(403, "not_a_member");
     assert_eq!(texts(&node, BOB).await.len(), 3);
     assert_eq!(counts(&node).await, (3, 6), "the page stayed in the cache");
 }

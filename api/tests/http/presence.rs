@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use crate::caller::{Node, in_time};
+use crate::caller::{Node, with_timeout};
 use crate::stream::Stream;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
 async fn node() -> Node {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let body = json!({"room": "tea", "kind": "group", "members": ["ann", "bob"]});
     node.post("/v1/rooms", body).await.expect(201);
     node
@@ -24,7 +24,7 @@ async fn a_feed_reports_typing_and_presence() {
     let node = node().await;
     let state = node.replica.state();
     let mut stream = Stream::open(&node, "/v1/stream?presence=bob&presence=nobody", &[ANN]).await;
-    in_time(async {
+    with_timeout(async {
         stream.expect("bookmark").await;
         let gone = json!({"user": "bob", "state": "offline"});
         assert_eq!(stream.expect("presence").await.data, gone);
@@ -45,7 +45,7 @@ async fn a_feed_reports_typing_and_presence() {
         late.expect("bookmark").await;
         assert_eq!(late.expect("presence").await.data, away);
         let asked = node
-            .ask("GET", "/v1/presence?name=bob&name=ann", &[ANN])
+            .send_empty("GET", "/v1/presence?name=bob&name=ann", &[ANN])
             .await
             .expect(200);
         assert_eq!(
@@ -53,7 +53,7 @@ async fn a_feed_reports_typing_and_presence() {
             json!([away, {"user": "ann", "state": "online"}])
         );
         // Typing and presence events do not advance the feed's position, so messages arrive as usual.
-        node.say("tea", &["hello"]).await;
+        node.send_messages("tea", &["hello"]).await;
         stream.expect("message").await;
     })
     .await;

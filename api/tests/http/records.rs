@@ -24,16 +24,21 @@ async fn a_record_is_written_only_while_its_guard_holds() {
     );
     assert_eq!(node.get(TEA).await.expect(200).json(), record);
     let cached = [("if-none-match", first.header("etag"))];
-    node.ask("GET", TEA, &cached).await.expect(304);
+    node.send_empty("GET", TEA, &cached).await.expect(304);
 
     let again = put(&node, TEA, &new, json!({"value": 0})).await;
     again.problem(412, "precondition_failed");
     let seen = [("if-match", first.header("etag"))];
     let second = put(&node, TEA, &seen, json!({"value": {"left": [11, null]}})).await;
     let second = second.expect(200);
-    node.ask("DELETE", TEA, &seen).await.problem(412, "precondition_failed");
-    assert_eq!(node.ask("GET", TEA, &cached).await.expect(200).json(), second.json());
-    node.ask("DELETE", TEA, &[("if-match", second.header("etag"))])
+    node.send_empty("DELETE", TEA, &seen)
+        .await
+        .problem(412, "precondition_failed");
+    assert_eq!(
+        node.send_empty("GET", TEA, &cached).await.expect(200).json(),
+        second.json()
+    );
+    node.send_empty("DELETE", TEA, &[("if-match", second.header("etag"))])
         .await
         .expect(204);
     node.get(TEA).await.problem(404, "not_found");
@@ -48,7 +53,9 @@ async fn a_record_with_a_ttl_counts_down_and_expires() {
     assert_eq!(written.json()["expires_in_ms"], 1000);
     node.replica.advance(400);
     // The body changes with time, so there is no 304.
-    let read = node.ask("GET", TEA, &[("if-none-match", written.header("etag"))]).await;
+    let read = node
+        .send_empty("GET", TEA, &[("if-none-match", written.header("etag"))])
+        .await;
     assert_eq!(read.expect(200).json()["expires_in_ms"], 600);
     node.replica.advance(600);
     node.get(TEA).await.problem(404, "not_found");

@@ -10,7 +10,7 @@ use quorate_state_machine::search::GetHits;
 use quorate_state_machine::{Caller, Query, RoomId, Seq, SpaceId, query};
 use serde_json::{Value, json};
 
-use crate::caller::{Node, in_time};
+use crate::caller::{Node, with_timeout};
 
 const NOTHING: [&str; 0] = [];
 
@@ -18,11 +18,11 @@ const NOTHING: [&str; 0] = [];
 async fn ask(node: &Node, user: &str, query: &str) -> Value {
     let headers = Vec::from_iter((user != "root").then_some(("x-quorate-user", user)));
     let path = format!("/v1/search?q={query}");
-    node.ask("GET", &path, &headers).await.expect(200).json()
+    node.send_empty("GET", &path, &headers).await.expect(200).json()
 }
 
 async fn until(mut holds: impl AsyncFnMut() -> bool) {
-    in_time(async {
+    with_timeout(async {
         while !holds().await {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -101,7 +101,7 @@ async fn words_are_found_however_they_are_written() {
         ("👍", "fine[👍🏽]"),
         ("script", "<[script]>\0"),
     ];
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     say_all(&node, "hall", hits.map(|(_, text)| text.replace(['[', ']'], ""))).await;
     let find = async |q: &str| found(&node, "root", &utf8_percent_encode(q, NON_ALPHANUMERIC).to_string()).await;
     for (query, text) in hits {
@@ -134,9 +134,9 @@ async fn words_are_found_however_they_are_written() {
 
 #[tokio::test]
 async fn nobody_finds_what_they_may_not_read() {
-    let node = Node::furnished().await;
-    node.say("hall", &["tea for all"]).await;
-    node.say("den", &["secret tea"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["tea for all"]).await;
+    node.send_messages("den", &["secret tea"]).await;
     assert_eq!(found(&node, "root", "tea").await, ["secret [tea]", "[tea] for all"]);
     assert_eq!(found(&node, "ann", "tea").await, ["secret [tea]"]);
     assert_eq!(found(&node, "bob", "tea").await, NOTHING);
@@ -172,7 +172,7 @@ async fn nobody_finds_what_they_may_not_read() {
 
 #[tokio::test]
 async fn by_sender_and_time_best_or_newest_first() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     for (sender, year, text) in [
         ("ann", 2003, "tea at five"),
         ("bob", 2001, "tea tea"),
@@ -204,19 +204,19 @@ async fn by_sender_and_time_best_or_newest_first() {
 
 #[tokio::test]
 async fn pagination_continues_on_another_node_while_messages_arrive() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     say_all(
         &node,
         "hall",
         (0..250).map(|n| format!("hot tea {n}{}", " tea or".repeat(n % 7))),
     )
     .await;
-    let other = Node::over(node.replica.twin(), ApiConfig::default());
+    let other = Node::with_replica(node.replica.fork(), ApiConfig::default());
     for order in ["best", "newest"] {
         let query = format!("hot+tea&order={order}");
         let (mut all, mut cursor) = (Vec::new(), String::new());
         for (number, node) in [&node, &other].into_iter().cycle().take(5).enumerate() {
-            node.say("hall", &["hot hot hot"]).await;
+            node.send_messages("hall", &["hot hot hot"]).await;
             let page = page(node, "root", &format!("{query}{cursor}")).await;
             all.extend(marked(&page));
             assert_eq!(page["next_cursor"].is_null(), number == 4);
@@ -228,7 +228,7 @@ async fn pagination_continues_on_another_node_while_messages_arrive() {
 
 #[tokio::test]
 async fn a_page_of_long_messages_ends_early() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     say_all(&node, "hall", (0..20).map(|_| format!("tea{}", " ".repeat(60_000)))).await;
     let first = page(&node, "root", "tea").await;
     let next = format!("tea&cursor={}", first["next_cursor"].as_str().unwrap());

@@ -8,7 +8,7 @@ const SECRET: &str = "73519946";
 
 #[tokio::test]
 async fn an_error_repeats_no_value() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let credentials = json!({"user": "ann", "password": SECRET}).to_string();
     let long = format!("{SECRET}, expected {SECRET}{}{SECRET}", "é".repeat(2000));
     let step = |path: &str, body| json!({"then": [{"method": "PATCH", "path": path, "body": body}]});

@@ -3,8 +3,8 @@
 use futures::future::join;
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply, in_time};
-use crate::stream::{limits, until};
+use crate::caller::{Node, Reply, with_timeout};
+use crate::stream::{limits, until_metric};
 
 const ORDERS: &str = "/v1/services/orders";
 const ONE_WAITS: &str = "quorate_http_requests_in_flight{class=\"waits\"} 1";
@@ -35,10 +35,10 @@ async fn poll_path(node: &Node, wait_ms: u64) -> String {
 async fn poll_during(node: &Node, headers: &[(&str, &str)], happens: impl Future<Output = ()>) -> Reply {
     let path = poll_path(node, 60_000).await;
     let meanwhile = async {
-        until(node, ONE_WAITS).await;
+        until_metric(node, ONE_WAITS).await;
         happens.await;
     };
-    in_time(Box::pin(join(node.ask("GET", &path, headers), meanwhile)))
+    with_timeout(Box::pin(join(node.send_empty("GET", &path, headers), meanwhile)))
         .await
         .0
 }
@@ -76,7 +76,7 @@ async fn instances_are_listed_by_their_health_until_they_leave_or_expire() {
 
     node.replica.advance(1000);
     assert_eq!(names(&node.get(ORDERS).await.json()), ["a"]);
-    node.ask("DELETE", &format!("{ORDERS}/a"), &[]).await.expect(204);
+    node.send_empty("DELETE", &format!("{ORDERS}/a"), &[]).await.expect(204);
     assert_eq!(node.get(ORDERS).await.expect(200).json()["instances"], json!([]));
 }
 
@@ -101,9 +101,9 @@ async fn a_change_between_two_polls_is_answered_at_once() {
     let node = Node::new();
     register(&node, "orders/a", "passing").await;
     let path = poll_path(&node, 60_000).await;
-    node.ask("DELETE", &format!("{ORDERS}/a"), &[]).await.expect(204);
+    node.send_empty("DELETE", &format!("{ORDERS}/a"), &[]).await.expect(204);
     assert_eq!(
-        in_time(node.get(&path)).await.expect(200).json()["instances"],
+        with_timeout(node.get(&path)).await.expect(200).json()["instances"],
         json!([])
     );
 }
@@ -121,7 +121,7 @@ async fn without_a_change_the_answer_comes_when_the_wait_is_over() {
 
 #[tokio::test]
 async fn long_polls_are_bounded_and_end_with_the_session_and_the_node() {
-    let node = Node::furnished_with(limits(|limits| limits.waits_max = 1)).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.waits_max = 1)).await;
     node.send("PATCH", "/v1/users/ann", &[], r#"{"role":"service"}"#)
         .await
         .expect(200);
@@ -130,7 +130,9 @@ async fn long_polls_are_bounded_and_end_with_the_session_and_the_node() {
     let ann = [("authorization", &*bearer)];
     let sign_out = async {
         node.get(&poll_path(&node, 1000).await).await.problem(429, "overloaded");
-        node.ask("DELETE", "/v1/sessions/current", &ann).await.expect(204);
+        node.send_empty("DELETE", "/v1/sessions/current", &ann)
+            .await
+            .expect(204);
     };
     poll_during(&node, &ann, sign_out).await.problem(401, "unauthenticated");
     let stop = async { node.replica.shutting_down.cancel() };

@@ -11,7 +11,7 @@ use quorate_state_machine::{Caller, Command, CreateSession, UpdateUser};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, in_time, request};
+use crate::caller::{Node, Reply, request, with_timeout};
 
 const SESSIONS: &str = "/v1/sessions";
 const CURRENT: &str = "/v1/sessions/current";
@@ -72,7 +72,7 @@ async fn with_token(node: &Node, token: &str, method: &str, path: &str, body: Va
 }
 
 async fn ask(node: &Node, token: &str, path: &str) -> Reply {
-    node.ask("GET", path, &[("authorization", &bearer(token))]).await
+    node.send_empty("GET", path, &[("authorization", &bearer(token))]).await
 }
 
 /// Signs in and returns the new session's token.
@@ -180,7 +180,9 @@ async fn all_wrong_credentials_get_the_same_error() {
     node.send("POST", SESSIONS, &[("content-type", "text/plain")], good.clone())
         .await
         .problem(415, "unsupported_media_type");
-    node.ask("PUT", SESSIONS, &[]).await.problem(405, "method_not_allowed");
+    node.send_empty("PUT", SESSIONS, &[])
+        .await
+        .problem(405, "method_not_allowed");
     // If a sign-in carries a token, the token must be valid, as on every route.
     for token in ["Bearer x".to_owned(), bearer(&format!("qst_{}", "0".repeat(64)))] {
         node.send("POST", SESSIONS, &[("authorization", &token)], good.clone())
@@ -210,7 +212,7 @@ async fn a_sign_in_ignores_the_idempotency_key() {
     // A sign-out also ignores the key: the second request ends the second session.
     for token in &tokens {
         let headers = [("idempotency-key", "k"), ("authorization", &bearer(token))];
-        node.ask("DELETE", CURRENT, &headers).await.expect(204);
+        node.send_empty("DELETE", CURRENT, &headers).await.expect(204);
         ask(&node, token, "/v1/rooms").await.problem(401, "unauthenticated");
     }
 }
@@ -279,7 +281,7 @@ async fn where_sign_up_is_open_people_make_their_own_accounts() {
         assert_eq!(made.header("idempotency-replayed"), replayed);
     }
     let as_root = [key, ("authorization", &bearer(ROOT_TOKEN))];
-    node.ask("DELETE", "/v1/users/pat", &as_root).await.expect(204);
+    node.send_empty("DELETE", "/v1/users/pat", &as_root).await.expect(204);
     node.post("/v1/users", json!({"user": "lee"}))
         .await
         .problem(400, "bad_request");
@@ -352,7 +354,7 @@ async fn a_token_ends_with_its_session() {
         .expect(201);
     ask(&node, &fifth, "/v1/rooms").await.problem(401, "unauthenticated");
     // A caller without a session gets 404 when signing out.
-    node.ask("DELETE", CURRENT, &[("x-quorate-user", "bob")])
+    node.send_empty("DELETE", CURRENT, &[("x-quorate-user", "bob")])
         .await
         .problem(404, "not_found");
     as_root(&node, "DELETE", CURRENT, Value::Null)
@@ -416,7 +418,7 @@ async fn where_accounts_are_enforced_only_a_token_opens_a_route() {
         let both = both.each_ref().map(|(name, value)| (*name, value.as_str()));
         node.send(method, path, &both, body).await.problem(400, "bad_request");
     }
-    assert!(node.replica.admin.lock().unwrap().asked.is_empty());
+    assert!(node.replica.admin.lock().unwrap().calls.is_empty());
     for path in ["/livez", "/readyz", "/leader", "/metrics"] {
         node.get(path).await.expect(200);
     }
@@ -480,7 +482,7 @@ async fn an_unknown_session_is_checked_linearizably_before_it_is_refused() {
 /// Reads the stream to its end and returns the text.
 async fn rest_of(mut body: Body) -> String {
     let mut text = String::new();
-    while let Some(frame) = in_time(body.frame()).await {
+    while let Some(frame) = with_timeout(body.frame()).await {
         text.push_str(std::str::from_utf8(&frame.unwrap().into_data().unwrap()).unwrap());
     }
     text
@@ -499,7 +501,7 @@ async fn an_open_stream_ends_with_its_session_without_an_event() {
         let response = node.router.clone().oneshot(opened).await.unwrap();
         assert_eq!(response.status(), StatusCode::OK);
         let mut body = response.into_body();
-        let bookmark = in_time(body.frame()).await.unwrap().unwrap().into_data().unwrap();
+        let bookmark = with_timeout(body.frame()).await.unwrap().unwrap().into_data().unwrap();
         assert!(bookmark.starts_with(b"event: bookmark\n"), "{bookmark:?}");
         streams.push(body);
         tokens.push(token);
@@ -518,7 +520,7 @@ async fn an_open_stream_ends_with_its_session_without_an_event() {
         attributes: Patch::Keep,
         ..UpdateUser::default()
     });
-    node.replica.apply_at_once([patch]);
+    node.replica.apply_as_root([patch]);
     as_root(
         &node,
         "POST",
@@ -528,7 +530,12 @@ async fn an_open_stream_ends_with_its_session_without_an_event() {
     .await
     .expect(201);
     for stream in &mut streams {
-        let message = in_time(stream.frame()).await.unwrap().unwrap().into_data().unwrap();
+        let message = with_timeout(stream.frame())
+            .await
+            .unwrap()
+            .unwrap()
+            .into_data()
+            .unwrap();
         assert!(message.starts_with(b"event: message\n"), "{message:?}");
     }
     node.replica.advance(3_600_000);
@@ -572,7 +579,7 @@ async fn sessions_are_listed_and_ended_one_by_one() {
     let laptop = sign_in(&node, "ann", PASSWORD).await;
     let (phone, laptop) = (bearer(&phone), bearer(&laptop));
     let listed = node
-        .ask("GET", SESSIONS, &[("authorization", &laptop)])
+        .send_empty("GET", SESSIONS, &[("authorization", &laptop)])
         .await
         .expect(200)
         .json();
@@ -583,21 +590,21 @@ async fn sessions_are_listed_and_ended_one_by_one() {
         .collect();
     assert_eq!(current, [false, true]);
     let me = node
-        .ask("GET", "/v1/me", &[("authorization", &laptop)])
+        .send_empty("GET", "/v1/me", &[("authorization", &laptop)])
         .await
         .expect(200)
         .json();
     assert_eq!((&me["user"], &me["session"]), (&json!("ann"), &all[1]["session"]));
 
     let lost = format!("{SESSIONS}/{}", all[0]["session"]);
-    node.ask("DELETE", &lost, &[("authorization", &laptop)])
+    node.send_empty("DELETE", &lost, &[("authorization", &laptop)])
         .await
         .expect(204);
-    node.ask("GET", "/v1/me", &[("authorization", &phone)])
+    node.send_empty("GET", "/v1/me", &[("authorization", &phone)])
         .await
         .problem(401, "unauthenticated");
     let left = node
-        .ask("GET", SESSIONS, &[("authorization", &laptop)])
+        .send_empty("GET", SESSIONS, &[("authorization", &laptop)])
         .await
         .expect(200)
         .json();

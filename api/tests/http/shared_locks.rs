@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::caller::{Node, Reply};
-use crate::locks::{DEPLOY, owners, release, shown, until_waiting};
+use crate::locks::{DEPLOY, get_lock, owners, release, until_waiting};
 use crate::stream::Stream;
 
 async fn acquire(node: &Node, owner: &str, mode: &str, wait_ms: u64) -> Reply {
@@ -34,14 +34,14 @@ async fn readers_share_a_lock_and_do_not_overtake_a_writer() {
     let ann = granted(acquire(&node, "ann", "shared", 0).await, "shared");
     let bob = granted(acquire(&node, "bob", "shared", 0).await, "shared");
     assert_eq!(granted(renew(&node, ann).await, "shared"), ann);
-    assert_eq!(held_by(&shown(&node).await), ("shared", vec!["ann", "bob"]));
+    assert_eq!(held_by(&get_lock(&node).await), ("shared", vec!["ann", "bob"]));
     let refused = acquire(&node, "eve", "exclusive", 0).await.problem(409, "lock_held");
     assert_eq!(owners(&refused["holders"]), ["ann", "bob"]);
 
     let writer = async {
         let token = granted(acquire(&node, "writer", "exclusive", 60_000).await, "exclusive");
         assert_eq!(granted(renew(&node, token).await, "exclusive"), token);
-        assert_eq!(held_by(&shown(&node).await), ("exclusive", vec!["writer"]));
+        assert_eq!(held_by(&get_lock(&node).await), ("exclusive", vec!["writer"]));
         release(&node, token).await.expect(204);
         token
     };
@@ -51,7 +51,7 @@ async fn readers_share_a_lock_and_do_not_overtake_a_writer() {
     };
     let leave = async {
         until_waiting(&node.replica, 2).await;
-        let queue = &shown(&node).await["queue"];
+        let queue = &get_lock(&node).await["queue"];
         assert_eq!([&queue[0]["mode"], &queue[1]["mode"]], ["exclusive", "shared"]);
         release(&node, bob).await.expect(204);
         release(&node, ann).await.expect(204);
@@ -67,14 +67,14 @@ async fn a_broken_lock_passes_to_the_next_waiter_and_its_holders_get_the_reason(
     let force = async {
         until_waiting(&node.replica, 1).await;
         let path = format!("{DEPLOY}?force=true&reason=it%20hangs");
-        node.ask("DELETE", &path, &[]).await.expect(204);
+        node.send_empty("DELETE", &path, &[]).await.expect(204);
     };
     let (next, ()) = tokio::join!(acquire(&node, "bob", "exclusive", 60_000), force);
     assert!(granted(next, "exclusive") > ann);
     let lost = renew(&node, ann).await.problem(412, "lock_lost");
     assert!(lost["detail"].as_str().unwrap().contains("it hangs"), "{lost}");
     assert_eq!(
-        shown(&node).await["broken"],
+        get_lock(&node).await["broken"],
         json!({"by": "root", "reason": "it hangs", "at": "2026-01-01T00:00:00.123Z"})
     );
 }
@@ -85,7 +85,7 @@ async fn the_stream_follows_a_lock_from_before_its_first_grant() {
     let mut stream = Stream::open(&node, &format!("{DEPLOY}/stream"), &[]).await;
     assert_eq!(held_by(&stream.expect("lock").await.data), ("exclusive", vec![]));
     granted(acquire(&node, "ann", "shared", 0).await, "shared");
-    assert_eq!(stream.expect("lock").await.data, shown(&node).await);
+    assert_eq!(stream.expect("lock").await.data, get_lock(&node).await);
     node.replica.advance(5000);
     assert_eq!(held_by(&stream.expect("lock").await.data), ("exclusive", vec![]));
 }

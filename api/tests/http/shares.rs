@@ -15,7 +15,7 @@ const MESSAGES: &str = "/v1/rooms/hall/messages";
 
 /// Returns a node that enforces accounts, and the `Authorization` values of ann, bob and a service.
 async fn node(change: impl FnOnce(&mut Limits)) -> (Node, [String; 3]) {
-    let open = Node::furnished().await;
+    let open = Node::with_fixtures().await;
     open.post("/v1/users", json!({"user": "bot"})).await.expect(201);
     open.send("PATCH", "/v1/users/bot", &[], r#"{"role":"service"}"#)
         .await
@@ -31,7 +31,10 @@ async fn node(change: impl FnOnce(&mut Limits)) -> (Node, [String; 3]) {
     let mut config = ApiConfig::default();
     config.accounts.enforced = true;
     change(&mut config.limits);
-    (Node::over(open.replica.clone(), config), tokens.try_into().unwrap())
+    (
+        Node::with_replica(open.replica.clone(), config),
+        tokens.try_into().unwrap(),
+    )
 }
 
 /// Sends the request 20 times, leaves each open, and returns how many were admitted. The paused clock advances only
@@ -70,7 +73,9 @@ async fn one_user_leaves_permits_of_each_kind_to_others() {
     ] {
         let (node, tokens) =
             node(|limits| (limits.reads_max, limits.streams_max, limits.waits_max) = (16, 16, 16)).await;
-        let me = node.ask("GET", "/v1/overview", &[("authorization", &tokens[0])]).await;
+        let me = node
+            .send_empty("GET", "/v1/overview", &[("authorization", &tokens[0])])
+            .await;
         let position = me.json()["position"].as_str().unwrap().to_owned();
         let path = if path.ends_with('=') {
             format!("{path}{position}")
@@ -127,7 +132,7 @@ async fn numbers_count_with_their_expanded_length() {
     for (number, expected) in [("1000", 20), ("1e15", 3)] {
         let mut config = ApiConfig::default();
         config.limits.bodies_bytes_max = 2 << 20;
-        let node = Node::furnished_with(config).await;
+        let node = Node::with_fixtures_and(config).await;
         let body = format!(r#"{{"text":"","attributes":{{"a":[{}]}}}}"#, [number; 3000].join(","));
         let headers = [("x-quorate-user", "ann"), ("content-type", "application/json")];
         node.replica.hold_outcomes(true);

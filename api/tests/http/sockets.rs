@@ -11,10 +11,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::caller::in_time;
+use crate::caller::with_timeout;
 use crate::memory::MemoryReplica;
 
-pub(crate) struct Served {
+pub(crate) struct TestServer {
     pub(crate) addr: SocketAddr,
     pub(crate) replica: Arc<MemoryReplica>,
     pub(crate) stop: CancellationToken,
@@ -24,7 +24,7 @@ pub(crate) struct Served {
 /// A time-out that is short enough to wait for, and long enough for a busy machine.
 pub(crate) const SHORT: Duration = Duration::from_millis(150);
 
-impl Served {
+impl TestServer {
     pub(crate) async fn start(change: impl FnOnce(&mut Limits)) -> Self {
         let mut limits = Limits::default();
         change(&mut limits);
@@ -69,12 +69,12 @@ impl Served {
             .await
     }
 
-    pub(crate) async fn is_alive(&self) {
+    pub(crate) async fn assert_alive(&self) {
         let answer = self.request("GET", "/livez", "").await;
         assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
     }
 
-    pub(crate) async fn room(&self) {
+    pub(crate) async fn create_hall(&self) {
         let created = self
             .request("POST", "/v1/rooms", r#"{"room":"hall","kind":"public"}"#)
             .await;
@@ -82,7 +82,7 @@ impl Served {
     }
 
     pub(crate) async fn until_metric(&self, line: &str) {
-        in_time(async {
+        with_timeout(async {
             while !self.request("GET", "/metrics", "").await.contains(line) {
                 tokio::task::yield_now().await;
             }
@@ -94,7 +94,7 @@ impl Served {
 pub(crate) async fn read_to_end(socket: &mut TcpStream) -> String {
     let mut all = Vec::new();
     let mut piece = vec![0; 16 << 10];
-    while let Ok(bytes @ 1..) = in_time(socket.read(&mut piece)).await {
+    while let Ok(bytes @ 1..) = with_timeout(socket.read(&mut piece)).await {
         all.extend_from_slice(&piece[..bytes]);
     }
     String::from_utf8_lossy(&all).into_owned()
@@ -105,7 +105,7 @@ async fn read_until(socket: &mut TcpStream, wanted: &str) -> String {
     let mut all = String::new();
     let mut piece = vec![0; 4096];
     while !all.contains(wanted) {
-        let bytes = in_time(socket.read(&mut piece)).await.unwrap();
+        let bytes = with_timeout(socket.read(&mut piece)).await.unwrap();
         assert_ne!(bytes, 0, "closed after {all}");
         all.push_str(&String::from_utf8_lossy(&piece[..bytes]));
     }
@@ -114,19 +114,19 @@ async fn read_until(socket: &mut TcpStream, wanted: &str) -> String {
 
 #[tokio::test]
 async fn silent_connections_and_incomplete_headers_time_out() {
-    let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.header_read_timeout = SHORT).await;
     assert_eq!(node.exchange(b"").await, "");
     assert_eq!(node.exchange(b"GET /livez HTT").await, "");
     assert_eq!(node.exchange(b"GET /livez HTTP/1.1\r\nhost: q\r\nx-half").await, "");
     assert_eq!(node.exchange(b"PRI * HT").await, "");
     node.until_metric(r#"connections_cut_total{reason="header_read_timeout"} 4"#)
         .await;
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn slowly_sent_headers_time_out() {
-    let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.header_read_timeout = SHORT).await;
     let (mut read, mut write) = node.connect().await.into_split();
     let drip = async {
         write.write_all(b"GET /livez HTTP/1.1\r\nx-drip: ").await.unwrap();
@@ -146,22 +146,22 @@ async fn slowly_sent_headers_time_out() {
         () = drip => {}
         ended = ended => assert!(ended),
     }
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn a_body_that_does_not_come_is_a_408() {
-    let node = Served::start(|limits| limits.body_read_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.body_read_timeout = SHORT).await;
     let head = "POST /v1/rooms HTTP/1.1\r\nhost: q\r\ncontent-type: application/json\r\ncontent-length: 100\r\n\r\n{";
     let answer = node.exchange(head.as_bytes()).await;
     assert!(answer.starts_with("HTTP/1.1 408 "), "{answer}");
     assert!(answer.contains("application/problem+json"), "{answer}");
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn garbage_and_contradictions() {
-    let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.header_read_timeout = SHORT).await;
     let post = "POST /v1/rooms HTTP/1.1\r\nhost: q\r\ncontent-type: application/json\r\n";
     for bytes in [
         b"\x00\xff\xfe garbage\r\n\r\n".to_vec(),
@@ -180,13 +180,13 @@ async fn garbage_and_contradictions() {
             "{:?}: {answer}",
             String::from_utf8_lossy(&bytes)
         );
-        node.is_alive().await;
+        node.assert_alive().await;
     }
 }
 
 #[tokio::test]
 async fn a_flood_of_headers() {
-    let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.header_read_timeout = SHORT).await;
     let many: String = (0..101).map(|n| format!("x-{n}: v\r\n")).collect();
     let large = format!("x-large: {}\r\n", "v".repeat(40 << 10));
     for flood in [many, large] {
@@ -194,7 +194,7 @@ async fn a_flood_of_headers() {
             .exchange(format!("GET /livez HTTP/1.1\r\n{flood}\r\n").as_bytes())
             .await;
         assert!(answer.is_empty() || answer.starts_with("HTTP/1.1 431 "), "{answer}");
-        node.is_alive().await;
+        node.assert_alive().await;
     }
     let within: String = (0..90).map(|n| format!("x-{n}: {}\r\n", "v".repeat(200))).collect();
     let answer = node
@@ -205,7 +205,7 @@ async fn a_flood_of_headers() {
 
 #[tokio::test]
 async fn connections_are_reused_and_time_out_when_idle() {
-    let node = Served::start(|limits| limits.keep_alive_timeout = SHORT).await;
+    let node = TestServer::start(|limits| limits.keep_alive_timeout = SHORT).await;
     let mut socket = node.connect().await;
     for _ in 0..3 {
         socket
@@ -221,7 +221,7 @@ async fn connections_are_reused_and_time_out_when_idle() {
 
 #[tokio::test]
 async fn http2_without_tls() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     let mut socket = node.connect().await;
     // The preface and empty settings.
     socket
@@ -235,7 +235,7 @@ async fn http2_without_tls() {
 
 #[tokio::test]
 async fn beyond_the_bound_connections_are_turned_away() {
-    let node = Served::start(|limits| limits.connections_max = 1).await;
+    let node = TestServer::start(|limits| limits.connections_max = 1).await;
     let mut first = node.connect().await;
     first
         .write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n")
@@ -253,8 +253,8 @@ async fn beyond_the_bound_connections_are_turned_away() {
 
 #[tokio::test]
 async fn a_peer_that_reads_nothing_is_disconnected() {
-    let node = Served::start(|limits| limits.write_stall_timeout = SHORT).await;
-    node.room().await;
+    let node = TestServer::start(|limits| limits.write_stall_timeout = SHORT).await;
+    node.create_hall().await;
     let message = format!(r#"{{"text":"{}"}}"#, "x".repeat(65_000));
     let messages = vec![message; 60].join(",");
     let sent = node
@@ -278,7 +278,7 @@ async fn a_peer_that_reads_nothing_is_disconnected() {
 
 #[tokio::test]
 async fn a_large_refused_body_still_gets_its_response() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     let body = " ".repeat((4 << 20) + 1);
     let answer = node.request("POST", "/v1/rooms", &body).await;
     assert!(answer.starts_with("HTTP/1.1 413 "), "{answer}");
@@ -288,8 +288,8 @@ async fn a_large_refused_body_still_gets_its_response() {
 
 #[tokio::test]
 async fn shutdown_lets_requests_finish_and_ends_streams() {
-    let node = Served::start(|_| ()).await;
-    node.room().await;
+    let node = TestServer::start(|_| ()).await;
+    node.create_hall().await;
     let mut idle = node.connect().await;
     idle.write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n").await.unwrap();
     read_until(&mut idle, "alive\n").await;
@@ -321,12 +321,12 @@ async fn shutdown_lets_requests_finish_and_ends_streams() {
     node.replica.hold(false);
     let answer = read_to_end(&mut under_way).await;
     assert!(answer.starts_with("HTTP/1.1 201 "), "{answer}");
-    in_time(node.task).await.unwrap().unwrap();
+    with_timeout(node.task).await.unwrap().unwrap();
 }
 
 #[tokio::test]
 async fn shutdown_waits_at_most_the_grace_period() {
-    let node = Served::start(|limits| limits.shutdown_grace = SHORT).await;
+    let node = TestServer::start(|limits| limits.shutdown_grace = SHORT).await;
     node.replica.hold(true);
     let mut under_way = node.connect().await;
     under_way
@@ -337,6 +337,6 @@ async fn shutdown_waits_at_most_the_grace_period() {
         tokio::task::yield_now().await;
     }
     node.stop.cancel();
-    in_time(node.task).await.unwrap().unwrap();
+    with_timeout(node.task).await.unwrap().unwrap();
     assert_eq!(read_to_end(&mut under_way).await, "");
 }

@@ -12,7 +12,7 @@ use quorate_state_machine::{Command, CreateRoom, DeleteRoom, RoomKind};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, in_time, request};
+use crate::caller::{Node, Reply, request, with_timeout};
 use crate::contract;
 
 pub(crate) const STREAM: &str = "/v1/rooms/hall/stream";
@@ -73,7 +73,7 @@ impl Stream {
 
     /// Returns the next event, or `None` at the end of the stream.
     pub(crate) async fn next(&mut self) -> Option<Event> {
-        in_time(self.next_untimed()).await
+        with_timeout(self.next_untimed()).await
     }
 
     /// Returns the raw text of the next event or comment.
@@ -136,8 +136,8 @@ pub(crate) fn limits(change: impl FnOnce(&mut Limits)) -> ApiConfig {
     }
 }
 
-pub(crate) async fn until(node: &Node, line: &str) {
-    in_time(async {
+pub(crate) async fn until_metric(node: &Node, line: &str) {
+    with_timeout(async {
         while !String::from_utf8(node.get("/metrics").await.body)
             .unwrap()
             .contains(line)
@@ -150,27 +150,27 @@ pub(crate) async fn until(node: &Node, line: &str) {
 
 #[tokio::test]
 async fn a_stream_starts_at_the_current_position() {
-    let node = Node::furnished().await;
-    node.say("hall", &["before"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["before"]).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     let bookmark = stream.expect("bookmark").await;
     assert_eq!(bookmark.id, stream.position);
     assert_eq!(bookmark.data["room"], "hall");
-    node.say("den", &["elsewhere"]).await;
-    node.say("hall", &["line\nbreak"]).await;
+    node.send_messages("den", &["elsewhere"]).await;
+    node.send_messages("hall", &["line\nbreak"]).await;
     let message = stream.expect("message").await;
     // The event's data is the same as the message that `GET` returns.
     assert_eq!(message.data, node.get("/v1/rooms/hall/messages/2").await.json());
     assert_eq!(message.data["text"], "line\nbreak");
 
     let ann = "/v1/rooms/hall/members/ann";
-    node.ask("PUT", ann, &[]).await.expect(201);
+    node.send_empty("PUT", ann, &[]).await.expect(201);
     let event = stream.expect("member").await;
     assert_eq!(
         event.data,
         json!({"room": "hall", "rev": event.data["rev"], "user": "ann", "role": "member"})
     );
-    node.ask("DELETE", ann, &[]).await.expect(204);
+    node.send_empty("DELETE", ann, &[]).await.expect(204);
     let event = stream.expect("member").await;
     assert_eq!(
         event.data,
@@ -187,10 +187,10 @@ async fn a_stream_starts_at_the_current_position() {
 
 #[tokio::test]
 async fn a_stream_starts_after_a_seq_and_continues_live() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let texts: Vec<String> = (1..=100).map(|n| n.to_string()).collect();
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
-    node.say("hall", &texts).await;
+    node.send_messages("hall", &texts).await;
     let mut stream = Stream::open(&node, "/v1/rooms/hall/stream?after=2", &[]).await;
     for seq in 3..=100 {
         assert_eq!(stream.expect("message").await.data["seq"], seq);
@@ -198,32 +198,38 @@ async fn a_stream_starts_after_a_seq_and_continues_live() {
     // The first bookmark follows the backlog, because it promises that everything before it was delivered.
     let bookmark = stream.expect("bookmark").await;
     assert_eq!(bookmark.id, stream.position);
-    node.say("hall", &["live"]).await;
+    node.send_messages("hall", &["live"]).await;
     assert_eq!(stream.expect("message").await.data["seq"], 101);
     let mut beyond = Stream::open(&node, "/v1/rooms/hall/stream?after=999", &[]).await;
     beyond.expect("bookmark").await;
-    node.say("hall", &["live"]).await;
+    node.send_messages("hall", &["live"]).await;
     assert_eq!(beyond.expect("message").await.data["seq"], 102);
 }
 
 #[tokio::test]
 async fn cut_at_every_event_and_resumed() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let start = Stream::open(&node, STREAM, &[]).await.position;
-    node.say("hall", &["1", "2"]).await;
+    node.send_messages("hall", &["1", "2"]).await;
     let batch =
         |texts: &[&str]| json!({"messages": texts.iter().map(|text| json!({"text": text})).collect::<Vec<_>>()});
     node.post("/v1/rooms/hall/messages/batch", batch(&["3", "4", "5"]))
         .await
         .expect(201);
-    node.ask("PUT", "/v1/rooms/hall/members/ann", &[]).await.expect(201);
+    node.send_empty("PUT", "/v1/rooms/hall/members/ann", &[])
+        .await
+        .expect(201);
     node.post("/v1/rooms/hall/messages/batch", batch(&["6", "7"]))
         .await
         .expect(201);
     edit(&node, 4, "4, edited").await;
-    node.ask("DELETE", "/v1/rooms/hall/members/ann", &[]).await.expect(204);
-    node.ask("DELETE", "/v1/rooms/hall/messages/2", &[]).await.expect(204);
-    node.say("hall", &["8"]).await;
+    node.send_empty("DELETE", "/v1/rooms/hall/members/ann", &[])
+        .await
+        .expect(204);
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/2", &[])
+        .await
+        .expect(204);
+    node.send_messages("hall", &["8"]).await;
     edit(&node, 8, "8, edited").await;
 
     let whole = Stream::resume(&node, &start).await.take(13).await;
@@ -239,7 +245,7 @@ async fn cut_at_every_event_and_resumed() {
         let rest = resumed.take(whole.len() - n - 1).await;
         assert_eq!(rest, whole[n + 1..], "cut behind {cut:?}");
         // No event is repeated. Only the new messages follow: one from each earlier iteration, and this one.
-        node.say("hall", &["next"]).await;
+        node.send_messages("hall", &["next"]).await;
         for (seq, event) in (9..).zip(resumed.take(n + 1).await) {
             assert_eq!((&event.data["text"], &event.data["seq"]), (&json!("next"), &json!(seq)));
         }
@@ -256,8 +262,8 @@ pub(crate) async fn edit(node: &Node, seq: u64, text: &str) -> Value {
 /// revealed.
 #[tokio::test]
 async fn edits_and_redactions() {
-    let node = Node::furnished().await;
-    node.say("hall", &["one", "two"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["one", "two"]).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     let start = stream.expect("bookmark").await.id;
     let edited = edit(&node, 1, "line\nbreak").await;
@@ -267,7 +273,9 @@ async fn edits_and_redactions() {
         json!({"room": "hall", "seq": 1, "rev": edited["rev"], "text": "line\nbreak",
                "edited_at": edited["edited_at"]})
     );
-    node.ask("DELETE", "/v1/rooms/hall/messages/2", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/2", &[])
+        .await
+        .expect(204);
     let redacted = node.get("/v1/rooms/hall/messages/2").await.json();
     let event = stream.expect("redact").await;
     assert_eq!(
@@ -276,7 +284,7 @@ async fn edits_and_redactions() {
     );
     // Setting the same text again emits no event.
     edit(&node, 1, "line\nbreak").await;
-    node.say("hall", &["three"]).await;
+    node.send_messages("hall", &["three"]).await;
     stream.expect("message").await;
 
     // A reader that resumes later gets every event, each with the message's current text.
@@ -300,7 +308,9 @@ async fn edits_and_redactions() {
         (&late[0].data["rev"], &late[0].id),
         (&edited["rev"], &event_id(&start, &edited["rev"]))
     );
-    node.ask("DELETE", "/v1/rooms/hall/messages/1", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/1", &[])
+        .await
+        .expect(204);
     let late = Stream::resume(&node, &start).await.take(5).await;
     assert!(
         late[0].data.get("text").is_none() && late[3].data.get("text").is_none(),
@@ -317,27 +327,27 @@ fn event_id(position: &str, rev: &Value) -> String {
 /// A commit that happens after a stream has read the state, but before that read returns, must still wake the stream.
 #[tokio::test]
 async fn no_wake_up_is_lost() {
-    let node = Node::furnished_with(limits(|limits| limits.bookmark_interval = Duration::from_secs(3600))).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.bookmark_interval = Duration::from_secs(3600))).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
-    node.replica.hold_answers(true);
-    node.say("hall", &["1"]).await;
-    in_time(async {
-        while node.replica.answers_waiting.load(Ordering::Relaxed) == 0 {
+    node.replica.hold_reads(true);
+    node.send_messages("hall", &["1"]).await;
+    with_timeout(async {
+        while node.replica.reads_waiting.load(Ordering::Relaxed) == 0 {
             tokio::task::yield_now().await;
         }
     })
     .await;
-    node.say("hall", &["2"]).await;
-    node.replica.hold_answers(false);
+    node.send_messages("hall", &["2"]).await;
+    node.replica.hold_reads(false);
     assert_eq!(stream.expect("message").await.data["seq"], 1);
     assert_eq!(stream.expect("message").await.data["seq"], 2);
 }
 
 #[tokio::test]
 async fn the_last_event_id_wins_and_is_checked() {
-    let node = Node::furnished().await;
-    node.say("hall", &["1", "2", "3"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["1", "2", "3"]).await;
     let second = Stream::open(&node, "/v1/rooms/hall/stream?after=0", &[])
         .await
         .take(2)
@@ -347,25 +357,25 @@ async fn the_last_event_id_wins_and_is_checked() {
     let mut stream = Stream::open(&node, "/v1/rooms/hall/stream?after=0", &[("last-event-id", &second.id)]).await;
     assert_eq!(stream.take(1).await[0].data["seq"], 3);
 
-    node.ask("GET", STREAM, &[("last-event-id", "x")])
+    node.send_empty("GET", STREAM, &[("last-event-id", "x")])
         .await
         .problem(400, "bad_request");
     let gone = node
-        .ask("GET", STREAM, &[("last-event-id", "77.1.1")])
+        .send_empty("GET", STREAM, &[("last-event-id", "77.1.1")])
         .await
         .problem(410, "position_expired");
     assert_eq!(gone["oldest"], stream.position);
     let ahead = format!("{}.1.9999", stream.position.split('.').next().unwrap());
     let headers = [("last-event-id", ahead.as_str()), ("request-timeout-ms", "1")];
-    node.ask("GET", STREAM, &headers).await.problem(503, "not_ready");
+    node.send_empty("GET", STREAM, &headers).await.problem(503, "not_ready");
 }
 
 /// A browser stops reconnecting after one 503, so resuming must work without a leader. No event is repeated or skipped.
 #[tokio::test]
 async fn resuming_a_stream_needs_no_leader() {
     for by_id in [true, false] {
-        let node = Node::furnished().await;
-        node.say("hall", &["1", "2", "3"]).await;
+        let node = Node::with_fixtures().await;
+        node.send_messages("hall", &["1", "2", "3"]).await;
         let whole = Stream::open(&node, "/v1/rooms/hall/stream?after=0", &[]).await;
         let id = { whole }.take(2).await[1].id.clone();
         let (path, headers) = match by_id {
@@ -376,15 +386,15 @@ async fn resuming_a_stream_needs_no_leader() {
         let mut stream = Stream::open_at("local", &node, path, &headers).await;
         assert_eq!(stream.take(1).await[0].data["seq"], 3);
         // The stream continues with later commits.
-        node.say("hall", &["4"]).await;
+        node.send_messages("hall", &["4"]).await;
         assert_eq!(stream.take(1).await[0].data["seq"], 4);
     }
 }
 
 #[tokio::test]
 async fn without_a_leader_a_stream_that_needs_newer_state_is_refused() {
-    let node = Node::furnished().await;
-    node.say("hall", &["1", "2"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["1", "2"]).await;
     let position = node.get("/v1/rooms/hall").await.header("x-quorate-position").to_owned();
     let ahead = format!("{}.1.9999", position.split('.').next().unwrap());
     let ahead = [("last-event-id", ahead.as_str()), ("request-timeout-ms", "1")];
@@ -400,16 +410,16 @@ async fn without_a_leader_a_stream_that_needs_newer_state_is_refused() {
         ("/v1/rooms/den/stream?after=0", &here[1..]),
     ] {
         node.replica.fail_next(ReplicaError::NoLeader);
-        node.ask("GET", path, headers).await.problem(503, "no_leader");
+        node.send_empty("GET", path, headers).await.problem(503, "no_leader");
     }
 }
 
 #[tokio::test]
 async fn bookmarks_are_sent_periodically_and_advance() {
-    let node = Node::furnished_with(limits(|limits| limits.bookmark_interval = Duration::from_millis(10))).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.bookmark_interval = Duration::from_millis(10))).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     let first = stream.expect("bookmark").await;
-    node.say("den", &["elsewhere"]).await;
+    node.send_messages("den", &["elsewhere"]).await;
     let mut next = stream.expect("bookmark").await;
     while next.id == first.id {
         next = stream.expect("bookmark").await;
@@ -419,14 +429,14 @@ async fn bookmarks_are_sent_periodically_and_advance() {
 
 #[tokio::test]
 async fn a_slow_reader_gets_a_slow_consumer_event_and_can_resume() {
-    let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_millis(20))).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.slow_consumer_after = Duration::from_millis(20))).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
     let large = "x".repeat(40_000);
-    node.say("hall", &[large.as_str(); 12]).await;
+    node.send_messages("hall", &[large.as_str(); 12]).await;
     // The test reads nothing meanwhile, so the node closes the stream.
-    until(&node, "quorate_http_slow_consumers_total 1").await;
-    until(&node, "quorate_http_streams 0").await;
+    until_metric(&node, "quorate_http_slow_consumers_total 1").await;
+    until_metric(&node, "quorate_http_streams 0").await;
     let mut seen = 0;
     let mut last = String::new();
     let end = loop {
@@ -453,13 +463,13 @@ async fn a_slow_reader_gets_a_slow_consumer_event_and_can_resume() {
 
 #[tokio::test]
 async fn a_stream_ends_with_the_room_and_with_the_membership() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let mut hall = Stream::open(&node, STREAM, &[]).await;
     hall.expect("bookmark").await;
     let mut den = Stream::open(&node, "/v1/rooms/den/stream", &[("x-quorate-user", "ann")]).await;
     den.expect("bookmark").await;
 
-    node.ask("DELETE", "/v1/rooms/hall", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/hall", &[]).await.expect(204);
     let event = hall.expect("room").await;
     assert_eq!(
         (&event.data["room"], &event.data["deleted"]),
@@ -467,13 +477,17 @@ async fn a_stream_ends_with_the_room_and_with_the_membership() {
     );
     assert_eq!(hall.next().await, None);
 
-    node.ask("PUT", "/v1/rooms/den/members/bob", &[]).await.expect(201);
+    node.send_empty("PUT", "/v1/rooms/den/members/bob", &[])
+        .await
+        .expect(201);
     node.send("PUT", "/v1/rooms/den/members/bob", &[], r#"{"role":"owner"}"#)
         .await
         .expect(200);
     den.take(2).await;
-    node.ask("DELETE", "/v1/rooms/den/members/ann", &[]).await.expect(204);
-    node.say("den", &["not for ann"]).await;
+    node.send_empty("DELETE", "/v1/rooms/den/members/ann", &[])
+        .await
+        .expect(204);
+    node.send_messages("den", &["not for ann"]).await;
     while let Some(event) = den.next().await {
         assert_ne!(event.event, "message");
     }
@@ -481,10 +495,10 @@ async fn a_stream_ends_with_the_room_and_with_the_membership() {
 
 #[tokio::test]
 async fn a_room_made_anew_is_another_room() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
-    node.replica.apply_at_once([
+    node.replica.apply_as_root([
         Command::DeleteRoom(DeleteRoom {
             room: "hall".to_owned(),
         }),
@@ -505,7 +519,7 @@ async fn a_room_made_anew_is_another_room() {
 
 #[tokio::test]
 async fn a_stream_ends_when_the_node_shuts_down() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
     node.replica.shutting_down.cancel();
@@ -514,13 +528,13 @@ async fn a_stream_ends_when_the_node_shuts_down() {
 
 #[tokio::test]
 async fn the_number_of_streams_is_limited() {
-    let node = Node::furnished_with(limits(|limits| limits.streams_max = 1)).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.streams_max = 1)).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
-    until(&node, "quorate_http_streams 1").await;
+    until_metric(&node, "quorate_http_streams 1").await;
     let refused: Reply = node.get(STREAM).await;
     refused.problem(429, "overloaded");
     drop(stream);
-    until(&node, "quorate_http_streams 0").await;
+    until_metric(&node, "quorate_http_streams 0").await;
     Stream::open(&node, STREAM, &[]).await.expect("bookmark").await;
 }

@@ -6,7 +6,7 @@ use crate::caller::Node;
 
 #[tokio::test]
 async fn numbers_stay_below_two_to_53() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let attributes = |number: &str| format!(r#"{{"user":"u","attributes":{{"a":[{{"b":{number}}}]}}}}"#);
     for number in [
         "9007199254740992",
@@ -22,7 +22,7 @@ async fn numbers_stay_below_two_to_53() {
         node.send("POST", "/v1/users", &[], attributes(number))
             .await
             .expect(201);
-        node.ask("DELETE", "/v1/users/u", &[]).await.expect(204);
+        node.send_empty("DELETE", "/v1/users/u", &[]).await.expect(204);
     }
     let reply_to = |number: u64| json!({"text": "t", "reply_to": number});
     let reply = node.post("/v1/rooms/hall/messages", reply_to(1 << 53)).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::caller::Node;
-use crate::stream::{Event, STREAM, Stream, edit, limits, until};
+use crate::stream::{Event, STREAM, Stream, edit, limits, until_metric};
 
 async fn metric(node: &Node, name: &str) -> u64 {
     let text = String::from_utf8(node.get("/metrics").await.body).unwrap();
@@ -33,7 +33,7 @@ async fn follow(node: &Node, path: &str, user: &str) -> Stream {
 
 #[tokio::test]
 async fn a_change_is_encoded_once_for_all_readers() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let start = node.get("/v1/rooms/hall").await.header("x-quorate-position").to_owned();
     let mut readers = Vec::new();
     for user in ["", "ann", "bob", "", "ann", "bob", "", "ann"] {
@@ -42,7 +42,7 @@ async fn a_change_is_encoded_once_for_all_readers() {
     // First make single changes, then a burst in which some events share a revision.
     let mut seen: Vec<Vec<Event>> = vec![Vec::new(); readers.len()];
     for n in 1..=10 {
-        node.say("hall", &[&n.to_string()]).await;
+        node.send_messages("hall", &[&n.to_string()]).await;
         for (reader, seen) in readers.iter_mut().zip(&mut seen) {
             seen.extend(reader.take(1).await);
         }
@@ -50,8 +50,10 @@ async fn a_change_is_encoded_once_for_all_readers() {
     for n in 0..10 {
         let batch = json!({"messages": [{"text": format!("{n}, first")}, {"text": format!("{n}, second")}]});
         node.post("/v1/rooms/hall/messages/batch", batch).await.expect(201);
-        node.ask("PUT", "/v1/rooms/hall/members/ann", &[]).await;
-        node.ask("DELETE", "/v1/rooms/hall/members/ann", &[]).await.expect(204);
+        node.send_empty("PUT", "/v1/rooms/hall/members/ann", &[]).await;
+        node.send_empty("DELETE", "/v1/rooms/hall/members/ann", &[])
+            .await
+            .expect(204);
     }
     for (reader, seen) in readers.iter_mut().zip(&mut seen) {
         seen.extend(reader.take(40).await);
@@ -64,7 +66,7 @@ async fn a_change_is_encoded_once_for_all_readers() {
     assert_eq!(Stream::resume(&node, &start).await.take(50).await, seen[0]);
 
     drop(readers);
-    until(&node, "quorate_http_streams 0").await;
+    until_metric(&node, "quorate_http_streams 0").await;
     assert_eq!(metric(&node, "quorate_http_stream_tail_bytes").await, 0);
 }
 
@@ -72,12 +74,12 @@ async fn a_change_is_encoded_once_for_all_readers() {
 /// events with the other readers again.
 #[tokio::test]
 async fn a_stalled_reader_loses_nothing_and_the_tail_stays_small() {
-    let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
     let mut behind = follow(&node, STREAM, "bob").await;
     let mut ahead = follow(&node, STREAM, "ann").await;
     let large = "x".repeat(20_000);
     for seq in 1..=60 {
-        node.say("hall", &[&large]).await;
+        node.send_messages("hall", &[&large]).await;
         assert_eq!(ahead.expect("message").await.data["seq"], seq);
     }
     // The messages add up to 1.2 MB.
@@ -96,7 +98,7 @@ async fn a_stalled_reader_loses_nothing_and_the_tail_stays_small() {
         "{encoded_by_both}: most events must have been encoded again"
     );
     for seq in 61..=80 {
-        node.say("hall", &["small"]).await;
+        node.send_messages("hall", &["small"]).await;
         assert_eq!(behind.expect("message").await.data["seq"], seq);
         assert_eq!(ahead.expect("message").await.data["seq"], seq);
     }
@@ -108,7 +110,7 @@ async fn a_stalled_reader_loses_nothing_and_the_tail_stays_small() {
 #[tokio::test]
 async fn a_removed_member_gets_no_events_that_other_readers_get() {
     for ann_is_first in [true, false] {
-        let node = Node::furnished().await;
+        let node = Node::with_fixtures().await;
         let den = "/v1/rooms/den/stream";
         let put = node
             .send("PUT", "/v1/rooms/den/members/bob", &[], r#"{"role":"owner"}"#)
@@ -123,10 +125,12 @@ async fn a_removed_member_gets_no_events_that_other_readers_get() {
             Some(ann) => ann,
             None => follow(&node, den, "ann").await,
         };
-        node.say("den", &["for all"]).await;
+        node.send_messages("den", &["for all"]).await;
         ann.expect("message").await;
-        node.ask("DELETE", "/v1/rooms/den/members/ann", &[]).await.expect(204);
-        node.say("den", &["not for ann"]).await;
+        node.send_empty("DELETE", "/v1/rooms/den/members/ann", &[])
+            .await
+            .expect(204);
+        node.send_messages("den", &["not for ann"]).await;
         for other in &mut others {
             other.expect("message").await;
             other.expect("member").await;
@@ -141,20 +145,20 @@ async fn a_removed_member_gets_no_events_that_other_readers_get() {
 #[tokio::test]
 async fn a_deleted_user_gets_no_more_events_of_a_public_room() {
     for bob_is_first in [true, false] {
-        let node = Node::furnished().await;
+        let node = Node::with_fixtures().await;
         let users = if bob_is_first { ["bob", ""] } else { ["", "bob"] };
         let mut streams = [
             follow(&node, STREAM, users[0]).await,
             follow(&node, STREAM, users[1]).await,
         ];
         let [bob, root] = if bob_is_first { [0, 1] } else { [1, 0] };
-        node.say("hall", &["for all"]).await;
+        node.send_messages("hall", &["for all"]).await;
         for stream in &mut streams {
             stream.expect("message").await;
         }
         // Deleting bob causes no event in the room.
-        node.ask("DELETE", "/v1/users/bob", &[]).await.expect(204);
-        node.say("hall", &["not for bob"]).await;
+        node.send_empty("DELETE", "/v1/users/bob", &[]).await.expect(204);
+        node.send_messages("hall", &["not for bob"]).await;
         assert_eq!(streams[root].expect("message").await.data["text"], "not for bob");
         assert_eq!(streams[bob].next().await, None);
     }
@@ -163,17 +167,19 @@ async fn a_deleted_user_gets_no_more_events_of_a_public_room() {
 /// A text that was redacted or edited is not delivered even to a reader that is behind.
 #[tokio::test]
 async fn a_redacted_or_edited_text_is_not_delivered_later() {
-    let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
     let mut behind = follow(&node, STREAM, "bob").await;
     let mut ahead = follow(&node, STREAM, "ann").await;
     // Send more events than can be buffered for the stalled reader.
     for _ in 0..8 {
-        node.say("hall", &["hello"]).await;
+        node.send_messages("hall", &["hello"]).await;
         ahead.expect("message").await;
     }
-    node.say("hall", &["secret", "wrong"]).await;
+    node.send_messages("hall", &["secret", "wrong"]).await;
     assert_eq!(ahead.take(2).await[0].data["text"], "secret");
-    node.ask("DELETE", "/v1/rooms/hall/messages/9", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/9", &[])
+        .await
+        .expect(204);
     edit(&node, 10, "right").await;
     assert_eq!(ahead.take(2).await[1].data["text"], "right");
 

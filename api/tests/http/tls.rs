@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::caller::in_time;
+use crate::caller::with_timeout;
 use crate::memory::MemoryReplica;
 use crate::sockets::SHORT;
 
@@ -74,7 +74,7 @@ impl Node {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let url = format!("https://{address}");
-        let tls = ServerTls::open_at(&url, &files, optional, TlsMetrics::new(&registry)).unwrap();
+        let tls = ServerTls::open_for_url(&url, &files, optional, TlsMetrics::new(&registry)).unwrap();
         let config = ApiConfig {
             limits,
             ..ApiConfig::default()
@@ -100,7 +100,7 @@ impl Node {
     }
 
     async fn error(&self, trust: &Trust) -> String {
-        let asked = in_time(self.client(trust).me()).await;
+        let asked = with_timeout(self.client(trust).me()).await;
         asked.expect_err("the certificate must be rejected").to_string()
     }
 }
@@ -119,16 +119,20 @@ async fn requests_streams_and_websockets_work_over_tls() {
         ..serde_json::from_value(json!({"text": ""})).unwrap()
     };
     client.send("hall", &text(&long)).await.unwrap();
-    in_time(client.socket().send("hall", text("over a socket")))
+    with_timeout(client.socket().send("hall", text("over a socket")))
         .await
         .unwrap();
     let mut received = Vec::new();
     while received.len() < 2 {
-        if let EventBody::Message(message) = in_time(stream.next()).await.unwrap().body {
+        if let EventBody::Message(message) = with_timeout(stream.next()).await.unwrap().body {
             received.push(message.text.clone().unwrap_or_default());
         }
     }
-    assert!(received == [long, "over a socket".to_owned()], "{} messages", received.len());
+    assert!(
+        received == [long, "over a socket".to_owned()],
+        "{} messages",
+        received.len()
+    );
 }
 
 #[tokio::test]
@@ -156,7 +160,7 @@ async fn http2_is_negotiated_when_the_client_offers_it() {
 async fn get_livez(line: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin)) -> String {
     line.write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n").await.unwrap();
     let mut answer = vec![0; 4096];
-    let bytes = in_time(line.read(&mut answer)).await.unwrap();
+    let bytes = with_timeout(line.read(&mut answer)).await.unwrap();
     String::from_utf8_lossy(&answer[..bytes]).into_owned()
 }
 
@@ -169,16 +173,22 @@ async fn a_new_certificate_is_loaded_and_no_connection_is_lost() {
     let other = Authority::new("two");
     other.issue(node.dir.path(), "127.0.0.1", false);
     let new = other.trust();
-    in_time(async {
+    with_timeout(async {
         while dial(&node.url(), Some(&new)).await.is_err() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     })
     .await;
-    assert!(get_livez(&mut before).await.starts_with("HTTP/1.1 200"), "the old connection works");
+    assert!(
+        get_livez(&mut before).await.starts_with("HTTP/1.1 200"),
+        "the old connection works"
+    );
     // Use a new `Trust`, so that the client has no TLS session to resume.
     let old = node.authority.trust();
-    assert!(dial(&node.url(), Some(&old)).await.is_err(), "the old certificate is gone");
+    assert!(
+        dial(&node.url(), Some(&old)).await.is_err(),
+        "the old certificate is gone"
+    );
 }
 
 #[tokio::test]
@@ -191,21 +201,21 @@ async fn an_expired_certificate_does_not_replace_a_good_one() {
             .unwrap()
             .contains("quorate_tls_files_rejected{port=\"client\"} 1")
     };
-    in_time(async {
+    with_timeout(async {
         while !rejected() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     })
     .await;
     let trust = node.authority.trust();
-    in_time(dial(&node.url(), Some(&trust))).await.unwrap();
+    with_timeout(dial(&node.url(), Some(&trust))).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_node_reached_under_another_name_loads_renewed_certificates() {
     let node = Node::start("a.example", false, false).await;
     node.authority.issue(node.dir.path(), "b.example", false);
-    in_time(async {
+    with_timeout(async {
         while !node.error(&node.authority.trust()).await.contains("for b.example") {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -236,21 +246,24 @@ async fn plain_http_is_served_only_if_tls_is_optional() {
         Node::start("127.0.0.1", true, false).await,
     );
     let plain = |node: &Node| Client::new(&[format!("http://{}", node.address)], Options::default()).unwrap();
-    let refused = in_time(plain(&strict).me())
+    let refused = with_timeout(plain(&strict).me())
         .await
         .expect_err("the node requires TLS")
         .to_string();
     assert!(refused.contains("use an https:// URL"), "{refused}");
-    in_time(plain(&optional).me()).await.unwrap();
-    in_time(optional.client(&optional.authority.trust()).me())
+    with_timeout(plain(&optional).me()).await.unwrap();
+    with_timeout(optional.client(&optional.authority.trust()).me())
         .await
         .unwrap();
     // If the client uses TLS and the node does not, the client explains the error.
-    let plain_only = crate::sockets::Served::start(|_| ()).await;
+    let plain_only = crate::sockets::TestServer::start(|_| ()).await;
     let url = format!("https://{}", plain_only.addr);
     let client = Client::trusting(&[url], Options::default(), &strict.authority.trust()).unwrap();
     let client = client.with_times(Duration::from_secs(1), Duration::from_secs(1));
-    let error = in_time(client.me()).await.expect_err("the node has no TLS").to_string();
+    let error = with_timeout(client.me())
+        .await
+        .expect_err("the node has no TLS")
+        .to_string();
     assert!(error.contains("does not speak TLS"), "{error}");
 }
 
@@ -269,7 +282,7 @@ async fn other_tasks_run_between_handshakes() {
         socket
     };
     let mut unanswered: Vec<_> = (0..40).map(begin).collect();
-    in_time(async {
+    with_timeout(async {
         while !unanswered.is_empty() {
             tokio::task::yield_now().await;
             let before = unanswered.len();
@@ -295,12 +308,12 @@ async fn a_stalled_handshake_times_out_and_blocks_no_other_client() {
         silent.push(socket);
     }
     let trust = node.authority.trust();
-    let Either::Right(_) = in_time(dial(&node.url(), Some(&trust))).await.unwrap() else {
+    let Either::Right(_) = with_timeout(dial(&node.url(), Some(&trust))).await.unwrap() else {
         panic!("the connection is not encrypted");
     };
     for mut socket in silent {
         let mut rest = Vec::new();
         // A reset also counts as closed.
-        let _ = in_time(socket.read_to_end(&mut rest)).await;
+        let _ = with_timeout(socket.read_to_end(&mut rest)).await;
     }
 }

@@ -54,7 +54,7 @@ fn assert_detail_starts_with(problem: &Value, part: &str) {
 
 #[tokio::test]
 async fn the_conditions_choose_the_branch() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let first = txn(&node, &[], json!({"then": [stock(12)]})).await.expect(200).json();
     let sell =
         json!({"if": [{"path": TEA, "rev": first["rev"]}], "then": [stock(11), say("sold")], "else": [say("late")]});
@@ -81,7 +81,7 @@ async fn the_conditions_choose_the_branch() {
 
 #[tokio::test]
 async fn a_condition_compares_the_revision_that_a_read_shows() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let lock = op("PUT", "/v1/locks/l", json!({"owner": "o", "ttl_ms": 1000}));
     let spaced = op("PUT", "/v1/records/c/a%20b", json!({"value": 1}));
     txn(&node, &[], json!({"then": [spaced, say("one"), lock]}))
@@ -172,7 +172,7 @@ fn one_of_each() -> Vec<Value> {
 
 #[tokio::test]
 async fn every_allowed_operation_responds_as_it_does_alone_and_is_replayed() {
-    let (together, ann) = (Node::furnished().await, [("x-quorate-user", "ann")]);
+    let (together, ann) = (Node::with_fixtures().await, [("x-quorate-user", "ann")]);
     together
         .send("PATCH", "/v1/users/ann", &[], r#"{"role":"admin"}"#)
         .await
@@ -180,7 +180,7 @@ async fn every_allowed_operation_responds_as_it_does_alone_and_is_replayed() {
     let held = together
         .send("PUT", "/v1/locks/held", &ann, r#"{"owner":"o","ttl_ms":1000}"#)
         .await;
-    together.say("hall", &["rude"]).await;
+    together.send_messages("hall", &["rude"]).await;
     together
         .post(&format!("{HALL}/1/reports"), json!({"reason": "rude"}))
         .await
@@ -194,7 +194,7 @@ async fn every_allowed_operation_responds_as_it_does_alone_and_is_replayed() {
     ));
     steps.push(op("DELETE", &format!("/v1/reports/{report}"), Value::Null));
 
-    let alone = Node::over(together.replica.twin(), limits(|_| ()));
+    let alone = Node::with_replica(together.replica.fork(), limits(|_| ()));
     let document = contract::document().await;
     let mut untried = operations(document);
     untried.retain(|(_, _, operation)| operation["x-quorate-in-transactions"] == true);
@@ -241,7 +241,7 @@ async fn every_allowed_operation_responds_as_it_does_alone_and_is_replayed() {
 
 #[tokio::test]
 async fn a_refused_operation_is_named_and_undoes_the_others() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     make_a_service(&node, "bob").await;
     let before = node.replica.state();
     let nowhere = op("POST", "/v1/rooms/nowhere/messages", json!({"text": "x"}));
@@ -281,7 +281,7 @@ async fn a_lock_is_granted_at_once_or_refused_and_is_never_abandoned() {
 
 #[tokio::test]
 async fn streams_deliver_each_operation_as_a_separate_change() {
-    let (node, ann) = (Node::furnished().await, [("x-quorate-user", "ann")]);
+    let (node, ann) = (Node::with_fixtures().await, [("x-quorate-user", "ann")]);
     let of_room = Stream::open(&node, "/v1/rooms/den/stream", &ann).await;
     let of_all = Stream::open(&node, "/v1/stream", &ann).await;
     let send = |text| op("POST", "/v1/rooms/den/messages", json!({ "text": text }));
@@ -302,7 +302,7 @@ async fn streams_deliver_each_operation_as_a_separate_change() {
 
 #[tokio::test]
 async fn the_key_covers_every_part() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let key = [("idempotency-key", "k")];
     let whole = json!({"then": [stock(1), say("once")]});
     let first = txn(&node, &key, whole.clone()).await.expect(200);
@@ -315,7 +315,7 @@ async fn the_key_covers_every_part() {
 #[tokio::test]
 async fn each_operation_counts_against_the_rate() {
     let config = limits(|limits| (limits.user_requests_per_s, limits.user_requests_burst) = (1, 100));
-    let (node, ann) = (Node::furnished_with(config).await, [("x-quorate-user", "ann")]);
+    let (node, ann) = (Node::with_fixtures_and(config).await, [("x-quorate-user", "ann")]);
     make_a_service(&node, "ann").await;
     let many = json!({"then": vec![say("x"); 90]});
     let first = txn(&node, &ann, many.clone()).await.expect(200);
@@ -327,7 +327,7 @@ async fn each_operation_counts_against_the_rate() {
 
 #[tokio::test]
 async fn nothing_is_applied_if_the_response_exceeds_the_budget() {
-    let node = Node::furnished_with(limits(|limits| limits.answers_bytes_max = 100 << 10)).await;
+    let node = Node::with_fixtures_and(limits(|limits| limits.answers_bytes_max = 100 << 10)).await;
     txn(&node, &[], json!({"then": vec![say("x"); 128]}))
         .await
         .problem(429, "overloaded");

@@ -16,9 +16,9 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-use crate::caller::in_time;
+use crate::caller::with_timeout;
 use crate::contract;
-use crate::sockets::Served;
+use crate::sockets::TestServer;
 
 /// The client's end of a WebSocket.
 struct Socket {
@@ -30,7 +30,7 @@ struct Socket {
 const SMALL_BUFFER: u32 = 4 << 10;
 
 impl Socket {
-    async fn open(node: &Served, headers: &[(&str, &str)]) -> Self {
+    async fn open(node: &TestServer, headers: &[(&str, &str)]) -> Self {
         Self::try_open(node.addr, headers).await.unwrap()
     }
 
@@ -46,13 +46,13 @@ impl Socket {
         let socket = TcpSocket::new_v4().unwrap();
         socket.set_recv_buffer_size(SMALL_BUFFER).unwrap();
         let socket = socket.connect(addr).await.unwrap();
-        match in_time(client_async(request, socket)).await {
+        match with_timeout(client_async(request, socket)).await {
             Ok((stream, _)) => {
                 let mut this = Self {
                     stream,
                     hello: Value::Null,
                 };
-                this.hello = this.hear().await;
+                this.hello = this.recv().await;
                 assert_eq!(this.hello["type"], "hello");
                 Ok(this)
             }
@@ -65,18 +65,18 @@ impl Socket {
         }
     }
 
-    async fn say(&mut self, frame: Value) {
-        self.put(Message::text(frame.to_string())).await;
+    async fn send_frame(&mut self, frame: Value) {
+        self.send_raw(Message::text(frame.to_string())).await;
     }
 
-    async fn put(&mut self, message: Message) {
-        in_time(self.stream.send(message)).await.unwrap();
+    async fn send_raw(&mut self, message: Message) {
+        with_timeout(self.stream.send(message)).await.unwrap();
     }
 
     /// Receives the next frame and checks it against the OpenAPI document.
-    async fn hear(&mut self) -> Value {
+    async fn recv(&mut self) -> Value {
         loop {
-            match in_time(self.stream.next()).await {
+            match with_timeout(self.stream.next()).await {
                 Some(Ok(Message::Text(text))) => {
                     let frame = serde_json::from_str(&text).unwrap();
                     contract::check_frame(&frame).await;
@@ -88,14 +88,14 @@ impl Socket {
         }
     }
 
-    async fn ask(&mut self, frame: Value) -> Value {
-        self.say(frame).await;
-        self.hear().await
+    async fn request(&mut self, frame: Value) -> Value {
+        self.send_frame(frame).await;
+        self.recv().await
     }
 
     /// Sends a message in a frame with this id, without waiting for the response.
     async fn send(&mut self, id: &str, text: &str) {
-        self.say(json!({"id": id, "type": "send", "room": "hall", "text": text}))
+        self.send_frame(json!({"id": id, "type": "send", "room": "hall", "text": text}))
             .await;
     }
 
@@ -103,7 +103,7 @@ impl Socket {
     /// connection ends without them.
     async fn closed(&mut self) -> Option<(u16, String)> {
         loop {
-            match in_time(self.stream.next()).await {
+            match with_timeout(self.stream.next()).await {
                 Some(Ok(Message::Close(Some(frame)))) => return Some((frame.code.into(), frame.reason.to_string())),
                 Some(Ok(_)) => {}
                 Some(Err(_)) | None => return None,
@@ -111,8 +111,8 @@ impl Socket {
         }
     }
 
-    async fn is_alive(&mut self) {
-        let pong = self.ask(json!({"id": "alive", "type": "ping"})).await;
+    async fn assert_alive(&mut self) {
+        let pong = self.request(json!({"id": "alive", "type": "ping"})).await;
         assert_eq!(pong, json!({"id": "alive", "type": "pong"}));
     }
 }

@@ -9,18 +9,18 @@ const TICKS_PER_SECOND: f64 = 100.0;
 
 /// CPU seconds, system and user time together.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Used {
+pub(crate) struct CpuSeconds {
     pub(crate) servers: f64,
     pub(crate) generator: f64,
 }
 
 /// Reads CPU times at the start and end of a window. Uses its own thread, because the generator's may be busy.
 #[derive(Debug)]
-pub(crate) struct Watch {
-    thread: std::thread::JoinHandle<Result<Used>>,
+pub(crate) struct CpuMeter {
+    thread: std::thread::JoinHandle<Result<CpuSeconds>>,
 }
 
-impl Watch {
+impl CpuMeter {
     /// Starts measuring a window that begins after `warm_up` and lasts for `length`.
     pub(crate) fn start(servers: Vec<u32>, warm_up: Duration, length: Duration) -> Self {
         let begin = Instant::now() + warm_up;
@@ -29,7 +29,7 @@ impl Watch {
             sleep_until(begin);
             let before = (seconds_with_children(&servers)?, seconds(&own)?);
             sleep_until(begin + length);
-            Ok(Used {
+            Ok(CpuSeconds {
                 servers: seconds_with_children(&servers)? - before.0,
                 generator: seconds(&own)? - before.1,
             })
@@ -39,7 +39,7 @@ impl Watch {
 
     /// # Errors
     /// If a server exited during the window.
-    pub(crate) fn end(self) -> Result<Used> {
+    pub(crate) fn finish(self) -> Result<CpuSeconds> {
         self.thread.join().expect("the watch does not panic")
     }
 }

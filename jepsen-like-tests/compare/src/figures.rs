@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use quorate_bench::{ReadBack, Report};
 use serde::Serialize;
 
-use crate::cpu::Used;
-use crate::subject::Subject;
-use crate::work::Work;
+use crate::cpu::CpuSeconds;
+use crate::subject::SystemKind;
+use crate::work::Workload;
 
 /// The result of one workload in one round.
 #[derive(Debug, Clone, Serialize)]
@@ -25,7 +25,7 @@ pub(crate) struct Sample {
 }
 
 impl Sample {
-    pub(crate) fn new(report: Report, used: Used) -> Self {
+    pub(crate) fn new(report: Report, used: CpuSeconds) -> Self {
         let times = report.times[0].percentiles;
         let a_unit = |seconds: f64| match report.units {
             0 => 0.0,
@@ -46,7 +46,7 @@ impl Sample {
 /// All samples, by workload and system.
 #[derive(Debug, Default)]
 pub(crate) struct Figures {
-    cells: BTreeMap<(Work, Subject), Vec<Sample>>,
+    cells: BTreeMap<(Workload, SystemKind), Vec<Sample>>,
 }
 
 /// The medians over all rounds for one workload on one system.
@@ -67,24 +67,24 @@ pub(crate) struct Medians {
 }
 
 impl Figures {
-    pub(crate) fn add(&mut self, subject: Subject, work: Work, sample: Sample) {
+    pub(crate) fn add(&mut self, subject: SystemKind, work: Workload, sample: Sample) {
         self.cells.entry((work, subject)).or_default().push(sample);
     }
 
     /// Returns the samples of each workload and system, ordered by workload first.
-    pub(crate) fn cells(&self) -> impl Iterator<Item = (Work, Subject, &[Sample])> {
+    pub(crate) fn cells(&self) -> impl Iterator<Item = (Workload, SystemKind, &[Sample])> {
         self.cells
             .iter()
             .map(|((work, subject), samples)| (*work, *subject, &samples[..]))
     }
 
     /// Returns the medians, or `None` if this combination was not measured.
-    pub(crate) fn of(&self, subject: Subject, work: Work) -> Option<Medians> {
+    pub(crate) fn medians(&self, subject: SystemKind, work: Workload) -> Option<Medians> {
         self.cells.get(&(work, subject)).map(|samples| medians(samples))
     }
 
     /// Returns whether every sampled acknowledged write was read back correctly.
-    pub(crate) fn hold(&self) -> bool {
+    pub(crate) fn all_read_back(&self) -> bool {
         self.cells.values().flatten().all(|sample| sample.read_back.is_good())
     }
 }
@@ -159,20 +159,22 @@ pub(crate) mod tests {
         for (rate, p50) in [(100.0, 5.0), (300.0, 1.0), (200.0, 9.0)] {
             let mut sample = sample(rate, p50, 2.0 * p50);
             sample.errors.insert("overloaded".into(), 2);
-            figures.add(Subject::Quorate, Work::Write64, sample);
+            figures.add(SystemKind::Quorate, Workload::Write64, sample);
         }
-        assert_eq!(figures.of(Subject::Etcd, Work::Write64), None);
-        let found = figures.of(Subject::Quorate, Work::Write64).expect("it was measured");
+        assert_eq!(figures.medians(SystemKind::Etcd, Workload::Write64), None);
+        let found = figures
+            .medians(SystemKind::Quorate, Workload::Write64)
+            .expect("it was measured");
         assert_eq!((found.rounds, found.per_second), (3, 200.0));
         assert_eq!((found.per_second_lowest, found.per_second_highest), (100.0, 300.0));
         assert_eq!((found.p50_ms, found.p99_ms), (5.0, 10.0));
         assert_eq!(found.errors, [("overloaded".to_owned(), 6)].into());
         assert_eq!((found.read_back.asked, found.read_back.held), (9, 9));
-        assert!(figures.hold());
+        assert!(figures.all_read_back());
 
         let mut liar = sample(1.0, 1.0, 1.0);
         liar.read_back.add_lies(1, vec!["message 7 is not there".into()]);
-        figures.add(Subject::Nats, Work::Write1, liar);
-        assert!(!figures.hold());
+        figures.add(SystemKind::Nats, Workload::Write1, liar);
+        assert!(!figures.all_read_back());
     }
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
-use crate::subject::Subject;
-use crate::work::Work;
+use crate::subject::SystemKind;
+use crate::work::Workload;
 
 const ROUNDS_MAX: u64 = 1000;
 /// The maximum number of load generator threads.
@@ -62,10 +62,10 @@ pub(crate) struct Run {
     pub(crate) warm_up: Duration,
     /// Run only these systems
     #[arg(long, value_name = "SYSTEM,…", value_enum, value_delimiter = ',')]
-    pub(crate) only: Vec<Subject>,
+    pub(crate) only: Vec<SystemKind>,
     /// Run only these workloads
     #[arg(long, value_name = "WORK,…", value_enum, value_delimiter = ',')]
-    pub(crate) work: Vec<Work>,
+    pub(crate) work: Vec<Workload>,
     /// Number of rooms to spread writes and reads over (etcd: key prefixes; JetStream: subjects of one stream;
     /// PostgreSQL: values of the key's first column)
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=ROOMS_MAX))]
@@ -101,15 +101,15 @@ pub(crate) struct Run {
 
 impl Run {
     /// Returns the selected systems, in the order in which they run.
-    pub(crate) fn subjects(&self) -> Vec<Subject> {
-        let all = Subject::ALL.into_iter();
+    pub(crate) fn subjects(&self) -> Vec<SystemKind> {
+        let all = SystemKind::ALL.into_iter();
         all.filter(|subject| self.only.is_empty() || self.only.contains(subject))
             .collect()
     }
 
     /// Returns the selected workloads that this system supports, in order.
-    pub(crate) fn works(&self, subject: Subject) -> Vec<Work> {
-        let all = Work::ALL.into_iter().filter(|work| subject.does(*work));
+    pub(crate) fn workloads(&self, subject: SystemKind) -> Vec<Workload> {
+        let all = Workload::ALL.into_iter().filter(|work| subject.supports(*work));
         all.filter(|work| self.work.is_empty() || self.work.contains(work))
             .collect()
     }
@@ -166,14 +166,17 @@ mod tests {
     #[test]
     fn all_systems_and_workloads_run_unless_flags_select_fewer() {
         let flags = run("").expect("no flag is needed");
-        assert_eq!(flags.subjects(), Subject::ALL);
-        assert_eq!(flags.works(Subject::Quorate), Work::ALL);
-        assert!(!flags.works(Subject::Nats).contains(&Work::ReadOne));
+        assert_eq!(flags.subjects(), SystemKind::ALL);
+        assert_eq!(flags.workloads(SystemKind::Quorate), Workload::ALL);
+        assert!(!flags.workloads(SystemKind::Nats).contains(&Workload::ReadOne));
         let flags = run("--only nats-sync,postgres").expect("a line");
-        assert_eq!(flags.subjects(), [Subject::NatsSync, Subject::Postgres]);
+        assert_eq!(flags.subjects(), [SystemKind::NatsSync, SystemKind::Postgres]);
         let flags = run("--only etcd,quorate --work read-one,write-64 --duration 500ms").expect("a line");
-        assert_eq!(flags.subjects(), [Subject::Quorate, Subject::Etcd]);
-        assert_eq!(flags.works(Subject::Etcd), [Work::Write64, Work::ReadOne]);
+        assert_eq!(flags.subjects(), [SystemKind::Quorate, SystemKind::Etcd]);
+        assert_eq!(
+            flags.workloads(SystemKind::Etcd),
+            [Workload::Write64, Workload::ReadOne]
+        );
         assert_eq!(flags.duration, Duration::from_millis(500));
     }
 

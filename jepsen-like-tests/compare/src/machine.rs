@@ -32,7 +32,7 @@ pub(crate) struct Machine {
 impl Machine {
     /// # Errors
     /// If `dir` is not writable, or is on an in-memory file system, where a sync does nothing.
-    pub(crate) fn look(dir: &Path) -> Result<Self> {
+    pub(crate) fn inspect(dir: &Path) -> Result<Self> {
         let dir = dir
             .canonicalize()
             .with_context(|| format!("--dir {} cannot be used", dir.display()))?;
@@ -126,12 +126,12 @@ mod tests {
     #[test]
     fn a_directory_in_memory_is_refused_and_one_on_a_disk_is_timed() {
         if Path::new("/dev/shm").is_dir() {
-            let refused = Machine::look(Path::new("/dev/shm")).expect_err("it is in memory");
+            let refused = Machine::inspect(Path::new("/dev/shm")).expect_err("it is in memory");
             assert!(refused.to_string().contains("nothing would be synced"), "{refused}");
         }
-        assert!(Machine::look(Path::new("/no/such/place")).is_err());
+        assert!(Machine::inspect(Path::new("/no/such/place")).is_err());
         let own = std::env::current_exe().expect("this program is a file");
-        let machine = Machine::look(own.parent().expect("in a directory")).expect("on a disk");
+        let machine = Machine::inspect(own.parent().expect("in a directory")).expect("on a disk");
         assert!(machine.fdatasync_p50_us > 0.0 && machine.fdatasync_p50_us <= machine.fdatasync_p99_us);
         assert!(machine.cores > 0 && machine.memory_mb > 0 && !machine.kernel.is_empty());
     }

@@ -6,15 +6,17 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::bare::Answers;
+use crate::bare::RecordedResponses;
 use crate::figures::{Figures, Sample};
 use crate::flags::Run;
 use crate::machine::{self, Machine};
 use crate::report::{Report, Settings};
 use crate::servers::{find, version};
-use crate::subject::Subject;
-use crate::systems::{Bare, Etcd, How, Nats, Postgres, Program, Quorate, Syncing, System, beside_this_program};
-use crate::work::{VALUE_BYTES, Work};
+use crate::subject::SystemKind;
+use crate::systems::{
+    Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, SyncMode, System, beside_this_program,
+};
+use crate::work::{VALUE_BYTES, Workload};
 
 /// The rough time to start a system, create its rooms and stop it. Used to estimate the length of the run.
 const START_AND_STOP: Duration = Duration::from_secs(4);
@@ -23,24 +25,27 @@ const READ_BACK: Duration = Duration::from_millis(400);
 
 /// Runs all rounds. Returns whether every sampled acknowledged write was read back correctly.
 pub(crate) async fn run(flags: &Run) -> Result<bool> {
-    let subjects: Vec<Subject> = flags.subjects();
-    let turns = subjects.iter().map(|subject| (*subject, flags.works(*subject)));
-    let mut turns: Vec<(Subject, Vec<Work>)> = turns.filter(|(_, works)| !works.is_empty()).collect();
-    ensure!(!turns.is_empty(), "none of the selected systems supports any of the selected workloads");
-    let machine = Machine::look(&flags.dir)?;
+    let subjects: Vec<SystemKind> = flags.subjects();
+    let turns = subjects.iter().map(|subject| (*subject, flags.workloads(*subject)));
+    let mut turns: Vec<(SystemKind, Vec<Workload>)> = turns.filter(|(_, works)| !works.is_empty()).collect();
+    ensure!(
+        !turns.is_empty(),
+        "none of the selected systems supports any of the selected workloads"
+    );
+    let machine = Machine::inspect(&flags.dir)?;
     let participants = Participants::find(flags, &turns).await?;
     turns.retain(|(subject, _)| participants.programs.contains_key(subject));
     ensure!(!turns.is_empty(), "{}", participants.left_out.join("; "));
-    participants.left_out.iter().for_each(|line| say(line));
+    participants.left_out.iter().for_each(|line| print_progress(line));
     if let Some(out) = &flags.out {
         std::fs::create_dir_all(out).with_context(|| format!("failed to create {}", out.display()))?;
     }
-    say(&format!("this takes about {} min", minutes(flags, &turns)));
-    let answers = match participants.programs.get(&Subject::Bare) {
+    print_progress(&format!("this takes about {} min", minutes(flags, &turns)));
+    let answers = match participants.programs.get(&SystemKind::Bare) {
         Some(_) => Some(participants.answers(flags).await?),
         None => None,
     };
-    let how = How {
+    let how = RunSettings {
         warm_up: flags.warm_up,
         duration: flags.duration,
         sample: flags.sample as usize,
@@ -49,12 +54,12 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let mut figures = Figures::default();
     let mut done = 0;
     loop {
-        for (subject, works) in in_turn(&turns, done) {
+        for (subject, works) in rotated(&turns, done) {
             let mut system = participants.start(*subject, flags, answers.as_ref()).await?;
             for work in works {
-                let sample = system.work(*work, &how).await;
+                let sample = system.run_workload(*work, &how).await;
                 let sample = sample.with_context(|| format!("{}: {}", subject.title(), work.title()))?;
-                say(&line(done, flags.rounds, *subject, *work, &sample));
+                print_progress(&line(done, flags.rounds, *subject, *work, &sample));
                 figures.add(*subject, *work, sample);
             }
             drop(system);
@@ -76,18 +81,18 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
         }
         if done == flags.rounds {
             println!("{}", report.text());
-            return Ok(figures.hold());
+            return Ok(figures.all_read_back());
         }
     }
 }
 
 /// Rotates the order by one each round, so that the system that ran first in the previous round runs last.
-fn in_turn<T>(turns: &[T], round: u64) -> impl Iterator<Item = &T> {
+fn rotated<T>(turns: &[T], round: u64) -> impl Iterator<Item = &T> {
     let first = (round % turns.len() as u64) as usize;
     turns[first..].iter().chain(&turns[..first])
 }
 
-fn minutes(flags: &Run, turns: &[(Subject, Vec<Work>)]) -> u64 {
+fn minutes(flags: &Run, turns: &[(SystemKind, Vec<Workload>)]) -> u64 {
     let works: u32 = turns.iter().map(|(_, works)| works.len() as u32).sum();
     let round = (flags.warm_up + flags.duration + READ_BACK) * works + START_AND_STOP * turns.len() as u32;
     (round.as_secs() * flags.rounds).div_ceil(60)
@@ -105,7 +110,7 @@ fn settings(flags: &Run, rounds_done: u64) -> Settings {
     }
 }
 
-fn line(round: u64, rounds: u64, subject: Subject, work: Work, sample: &Sample) -> String {
+fn line(round: u64, rounds: u64, subject: SystemKind, work: Workload, sample: &Sample) -> String {
     let errors: u64 = sample.errors.values().sum();
     let errors = match errors {
         0 => String::new(),
@@ -131,14 +136,14 @@ fn line(round: u64, rounds: u64, subject: Subject, work: Work, sample: &Sample) 
 }
 
 /// Prints progress to standard error. The results are printed at the end.
-fn say(what: &str) {
+fn print_progress(what: &str) {
     eprintln!("{what}");
 }
 
 /// The programs and versions of the systems that take part.
 struct Participants {
-    programs: BTreeMap<Subject, Program>,
-    versions: BTreeMap<Subject, String>,
+    programs: BTreeMap<SystemKind, Program>,
+    versions: BTreeMap<SystemKind, String>,
     /// One line for each selected system that cannot take part, with the reason.
     left_out: Vec<String>,
     quorate: PathBuf,
@@ -147,7 +152,7 @@ struct Participants {
 impl Participants {
     /// # Errors
     /// If a selected system is not installed.
-    async fn find(flags: &Run, turns: &[(Subject, Vec<Work>)]) -> Result<Self> {
+    async fn find(flags: &Run, turns: &[(SystemKind, Vec<Workload>)]) -> Result<Self> {
         let own = std::env::current_exe().context("failed to find this program's path")?;
         let beside = match &flags.quorate {
             Some(named) => named.clone(),
@@ -163,35 +168,35 @@ impl Participants {
         };
         for (subject, _) in turns {
             let (binary, version) = match subject {
-                Subject::Quorate => {
+                SystemKind::Quorate => {
                     let binary = quorate()?;
                     let version = version(&binary).await?;
                     (binary, version)
                 }
-                Subject::Bare => {
+                SystemKind::Bare => {
                     // The bare handler needs Quorate, because it serves responses recorded from a real cluster.
                     quorate()?;
                     (own.clone(), "axum 0.8".to_owned())
                 }
-                Subject::Etcd => {
+                SystemKind::Etcd => {
                     let binary = find(flags.etcd.as_deref(), "etcd")?;
                     let version = version(&binary).await?;
                     (binary, version)
                 }
-                Subject::Nats | Subject::NatsSync => {
+                SystemKind::Nats | SystemKind::NatsSync => {
                     let binary = find(flags.nats.as_deref(), "nats-server")?;
                     let version = version(&binary).await?;
-                    if *subject == Subject::NatsSync && !Syncing::can_be_always(&version) {
+                    if *subject == SystemKind::NatsSync && !SyncMode::supports_always(&version) {
                         this.left_out.push(format!(
                             "Left out: {}, which needs nats-server {} (this is {version})",
                             subject.title(),
-                            Syncing::ALWAYS_SINCE
+                            SyncMode::ALWAYS_SINCE
                         ));
                         continue;
                     }
                     (binary, version)
                 }
-                Subject::Postgres => {
+                SystemKind::Postgres => {
                     // Resolve symlinks, because PostgreSQL's other programs are next to the real file.
                     let binary = find(flags.postgres.as_deref(), "postgres")?.canonicalize()?;
                     let version = version(&binary).await?;
@@ -212,30 +217,35 @@ impl Participants {
     }
 
     /// Starts a temporary cluster, and records the responses that the bare handler will serve.
-    async fn answers(&self, flags: &Run) -> Result<Answers> {
-        say("fetching the bare handler's responses from Quorate");
+    async fn answers(&self, flags: &Run) -> Result<RecordedResponses> {
+        print_progress("fetching the bare handler's responses from Quorate");
         let program = self.program(flags, self.quorate.clone());
         let quorate = Quorate::start(&program, flags.rooms as usize).await?;
-        Answers::fetch(&quorate).await
+        RecordedResponses::fetch(&quorate).await
     }
 
-    async fn start(&self, subject: Subject, flags: &Run, answers: Option<&Answers>) -> Result<Box<dyn System>> {
+    async fn start(
+        &self,
+        subject: SystemKind,
+        flags: &Run,
+        answers: Option<&RecordedResponses>,
+    ) -> Result<Box<dyn System>> {
         let program = &self.programs[&subject];
         let rooms = flags.rooms as usize;
         let started: Result<Box<dyn System>> = match subject {
-            Subject::Quorate => Quorate::start(program, rooms).await.map(|system| Box::new(system) as _),
-            Subject::Bare => {
+            SystemKind::Quorate => Quorate::start(program, rooms).await.map(|system| Box::new(system) as _),
+            SystemKind::Bare => {
                 let answers = answers.expect("responses are fetched if the bare handler takes part");
                 Bare::start(program, answers).await.map(|system| Box::new(system) as _)
             }
-            Subject::Etcd => Etcd::start(program, rooms).await.map(|system| Box::new(system) as _),
-            Subject::Nats => Nats::start(program, Syncing::Default)
+            SystemKind::Etcd => Etcd::start(program, rooms).await.map(|system| Box::new(system) as _),
+            SystemKind::Nats => Nats::start(program, SyncMode::Default)
                 .await
                 .map(|system| Box::new(system) as _),
-            Subject::NatsSync => Nats::start(program, Syncing::Always)
+            SystemKind::NatsSync => Nats::start(program, SyncMode::Always)
                 .await
                 .map(|system| Box::new(system) as _),
-            Subject::Postgres => Postgres::start(program, rooms)
+            SystemKind::Postgres => Postgres::start(program, rooms)
                 .await
                 .map(|system| Box::new(system) as _),
         };
@@ -249,7 +259,7 @@ mod tests {
 
     #[test]
     fn the_order_rotates_by_one_each_round() {
-        let turn = |round| in_turn(&["a", "b", "c"], round).copied().collect::<String>();
+        let turn = |round| rotated(&["a", "b", "c"], round).copied().collect::<String>();
         assert_eq!([turn(0), turn(1), turn(2), turn(3)], ["abc", "bca", "cab", "abc"]);
     }
 }

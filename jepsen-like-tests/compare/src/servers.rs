@@ -14,15 +14,15 @@ use tempfile::TempDir;
 pub(crate) const READY_WITHIN: Duration = Duration::from_secs(60);
 /// How much of a server's log to show when it exits unexpectedly.
 const TAIL_BYTES: u64 = 4 << 10;
-/// How long servers have to exit after `end_signal`, before they are killed.
-const END_WITHIN: Duration = Duration::from_secs(10);
+/// How long servers have to exit after `stop_signal`, before they are killed.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 // Fields are dropped in order, so the processes stop before their directory is deleted.
 #[derive(Debug)]
 pub(crate) struct Servers {
     processes: Vec<(String, Process)>,
     folder: TempDir,
-    end_signal: Option<Signal>,
+    stop_signal: Option<Signal>,
 }
 
 impl Servers {
@@ -35,14 +35,14 @@ impl Servers {
         Ok(Self {
             processes: Vec::new(),
             folder,
-            end_signal: None,
+            stop_signal: None,
         })
     }
 
     /// Sets a signal that makes the servers stop their own child processes and exit. If a server were simply killed,
     /// its children would keep writing to the directory.
-    pub(crate) fn ended_by(mut self, signal: Signal) -> Self {
-        self.end_signal = Some(signal);
+    pub(crate) fn with_stop_signal(mut self, signal: Signal) -> Self {
+        self.stop_signal = Some(signal);
         self
     }
 
@@ -62,7 +62,7 @@ impl Servers {
     pub(crate) async fn run(&mut self, name: &str, binary: &Path, args: Vec<String>) -> Result<()> {
         self.start(name, binary, args)?;
         let (_, process) = self.processes.last().expect("it was just started");
-        let status = process.wait_end(READY_WITHIN).await.with_context(|| name.to_owned())?;
+        let status = process.wait_exit(READY_WITHIN).await.with_context(|| name.to_owned())?;
         ensure!(
             status.success(),
             "{name} has failed ({status}); its log:\n{}",
@@ -93,13 +93,13 @@ impl Servers {
 
 impl Drop for Servers {
     fn drop(&mut self) {
-        let Some(signal) = self.end_signal else { return };
+        let Some(signal) = self.stop_signal else { return };
         for (_, process) in &self.processes {
             // Ignore the error, which means that the process has already exited.
             let _ = process.signal(signal);
         }
         let begun = Instant::now();
-        while self.processes.iter().any(|(_, process)| process.runs()) && begun.elapsed() < END_WITHIN {
+        while self.processes.iter().any(|(_, process)| process.is_running()) && begun.elapsed() < STOP_TIMEOUT {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
@@ -208,7 +208,7 @@ mod tests {
         servers
             .start("one", &sh, vec!["-c".into(), script.into()])
             .expect("it starts");
-        let patience = quorate_torture::wait::Patience::new("it ends", READY_WITHIN);
+        let patience = quorate_torture::wait::Deadline::new("it ends", READY_WITHIN);
         let told = loop {
             match servers.check() {
                 Err(told) => break told.to_string(),
@@ -239,7 +239,7 @@ mod tests {
     async fn a_server_can_handle_its_end_signal_before_it_is_killed() {
         let dir = tempfile::tempdir().expect("a directory");
         let servers = Servers::new("test", dir.path()).expect("a directory in it");
-        let mut servers = servers.ended_by(Signal::SIGTERM);
+        let mut servers = servers.with_stop_signal(Signal::SIGTERM);
         let sh = find(None, "sh").expect("every system has it");
         let (ready, ended) = (servers.path("ready"), dir.path().join("ended"));
         let script = format!(
@@ -248,7 +248,7 @@ mod tests {
             ready.display()
         );
         servers.start("one", &sh, vec!["-c".into(), script]).expect("it starts");
-        let patience = quorate_torture::wait::Patience::new("it is ready", READY_WITHIN);
+        let patience = quorate_torture::wait::Deadline::new("it is ready", READY_WITHIN);
         while !ready.exists() {
             patience.again("it is not").await.expect("it is soon");
         }

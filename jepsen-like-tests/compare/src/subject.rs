@@ -3,11 +3,11 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use crate::work::Work;
+use crate::work::Workload;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Subject {
+pub(crate) enum SystemKind {
     /// Three nodes of `quorate`
     Quorate,
     /// A single axum process that syncs batches of writes to one file, and serves reads from memory
@@ -22,49 +22,52 @@ pub(crate) enum Subject {
     Postgres,
 }
 
-impl Subject {
-    pub(crate) const ALL: [Subject; 6] = [
-        Subject::Quorate,
-        Subject::Bare,
-        Subject::Etcd,
-        Subject::Nats,
-        Subject::NatsSync,
-        Subject::Postgres,
+impl SystemKind {
+    pub(crate) const ALL: [SystemKind; 6] = [
+        SystemKind::Quorate,
+        SystemKind::Bare,
+        SystemKind::Etcd,
+        SystemKind::Nats,
+        SystemKind::NatsSync,
+        SystemKind::Postgres,
     ];
 
     /// Returns the name to show in tables.
     pub(crate) fn title(self) -> &'static str {
         match self {
-            Subject::Quorate => "Quorate",
-            Subject::Bare => "bare handler",
-            Subject::Etcd => "etcd",
-            Subject::Nats => "JetStream",
-            Subject::NatsSync => "synced JetStream",
-            Subject::Postgres => "PostgreSQL",
+            SystemKind::Quorate => "Quorate",
+            SystemKind::Bare => "bare handler",
+            SystemKind::Etcd => "etcd",
+            SystemKind::Nats => "JetStream",
+            SystemKind::NatsSync => "synced JetStream",
+            SystemKind::Postgres => "PostgreSQL",
         }
     }
 
-    pub(crate) fn does(self, work: Work) -> bool {
+    pub(crate) fn supports(self, work: Workload) -> bool {
         match self {
-            Subject::Quorate => true,
-            Subject::Bare => !work.is_batch() && !matches!(work, Work::Write1024 | Work::Lock200),
-            Subject::Etcd => !work.is_batch(),
-            Subject::Postgres => !work.is_batch() && work != Work::Lock200,
-            Subject::Nats | Subject::NatsSync => {
-                matches!(work, Work::Write1 | Work::Write64 | Work::Write256 | Work::Write1024)
+            SystemKind::Quorate => true,
+            SystemKind::Bare => !work.is_batch() && !matches!(work, Workload::Write1024 | Workload::Lock200),
+            SystemKind::Etcd => !work.is_batch(),
+            SystemKind::Postgres => !work.is_batch() && work != Workload::Lock200,
+            SystemKind::Nats | SystemKind::NatsSync => {
+                matches!(
+                    work,
+                    Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024
+                )
             }
         }
     }
 
     /// Describes what the system guarantees when it acknowledges a write.
-    pub(crate) fn promise(self) -> &'static str {
+    pub(crate) fn guarantee(self) -> &'static str {
         match self {
-            Subject::Quorate => "synced (fdatasync) by 2 of 3 nodes; ordered in its room; reads are linearizable",
-            Subject::Bare => "synced (fdatasync) to one file of one process: no copy, no order, no rules",
-            Subject::Etcd => "synced (fdatasync) by 2 of 3 nodes; reads are linearizable",
-            Subject::Nats => "in the page cache of 2 of 3 nodes: synced every minute or two, not before the answer",
-            Subject::NatsSync => "synced (fsync) by 2 of 3 nodes",
-            Subject::Postgres => {
+            SystemKind::Quorate => "synced (fdatasync) by 2 of 3 nodes; ordered in its room; reads are linearizable",
+            SystemKind::Bare => "synced (fdatasync) to one file of one process: no copy, no order, no rules",
+            SystemKind::Etcd => "synced (fdatasync) by 2 of 3 nodes; reads are linearizable",
+            SystemKind::Nats => "in the page cache of 2 of 3 nodes: synced every minute or two, not before the answer",
+            SystemKind::NatsSync => "synced (fsync) by 2 of 3 nodes",
+            SystemKind::Postgres => {
                 "synced (fdatasync) by the primary and one of two standbys; reads trust that the primary still is it; nobody \
                  elects another"
             }
@@ -74,26 +77,26 @@ impl Subject {
     /// Describes how the system is configured and how the generator uses it.
     pub(crate) fn settings(self) -> &'static str {
         match self {
-            Subject::Quorate => {
+            SystemKind::Quorate => {
                 "default settings; rooms with 8 members, who are the senders; all requests at the leader. Over HTTP/1.1 each \
                  client has a connection; 1,024 in flight are 16 on each of 64 WebSockets. Reads are of rooms whose first 100 \
                  messages were sent before"
             }
-            Subject::Bare => {
+            SystemKind::Bare => {
                 "axum on Tokio's multi-thread runtime with default threads, and the allocator of `quorate`; parses the same JSON, \
                  answers as many bytes with the same headers; reads return the bytes of Quorate's answers from memory"
             }
-            Subject::Etcd => {
+            SystemKind::Etcd => {
                 "default settings; put of distinct keys, linearizable range of 1 and of 50 keys; all requests at the leader, by gRPC \
                  (tonic), each client with a connection, and at most 64 connections; locks by its lock service, each owner with a \
                  lease that was granted before"
             }
-            Subject::Nats => {
+            SystemKind::Nats => {
                 "default settings; one stream, 3 replicas, file storage; publish, and wait for its acknowledgement; all connections to \
                  the server that leads the stream, each client with one, and at most 64 (async-nats)"
             }
-            Subject::NatsSync => "as JetStream, with sync_interval: always",
-            Subject::Postgres => {
+            SystemKind::NatsSync => "as JetStream, with sync_interval: always",
+            SystemKind::Postgres => {
                 "default settings, and synchronous_standby_names = 'ANY 1 (…)'; an INSERT of room, seq, sender and text for each \
                  message, a SELECT of 1 and of 50 by primary key, all prepared; all requests to the primary, each client with a \
                  connection, and at most 64 (tokio-postgres)"

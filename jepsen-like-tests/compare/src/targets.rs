@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use crate::figures::{Figures, Medians};
-use crate::subject::Subject;
-use crate::work::Work;
+use crate::subject::SystemKind;
+use crate::work::Workload;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -28,7 +28,7 @@ impl Verdict {
 /// How a figure must compare with its bound.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Side {
+pub(crate) enum Comparison {
     AtLeast,
     AtMost,
     LessThan,
@@ -38,7 +38,7 @@ pub(crate) enum Side {
 pub(crate) struct Target {
     /// A description of the figure, such as which two values are divided.
     pub(crate) what: String,
-    pub(crate) side: Side,
+    pub(crate) side: Comparison,
     pub(crate) bound: f64,
     /// A stretch goal beyond the bound.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,7 +49,7 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    fn new(what: String, side: Side, bound: f64, found: Option<f64>) -> Self {
+    fn new(what: String, side: Comparison, bound: f64, found: Option<f64>) -> Self {
         let verdict = match found {
             None => Verdict::NotMeasured,
             Some(found) if side.holds(found, bound) => Verdict::Reached,
@@ -71,27 +71,27 @@ impl Target {
     }
 
     /// Formats the bound for the report.
-    pub(crate) fn asked(&self) -> String {
+    pub(crate) fn format_bound(&self) -> String {
         let words = match self.side {
-            Side::AtLeast => "at least",
-            Side::AtMost => "at most",
-            Side::LessThan => "less than",
+            Comparison::AtLeast => "at least",
+            Comparison::AtMost => "at most",
+            Comparison::LessThan => "less than",
         };
         let aim = self.aim.map(|aim| format!(" (aim: {})", number(aim)));
         format!("{words} {}{}", number(self.bound), aim.unwrap_or_default())
     }
 
-    pub(crate) fn shown(&self) -> String {
+    pub(crate) fn format_found(&self) -> String {
         self.found.map_or_else(|| "–".to_owned(), number)
     }
 }
 
-impl Side {
+impl Comparison {
     fn holds(self, found: f64, bound: f64) -> bool {
         match self {
-            Side::AtLeast => found >= bound,
-            Side::AtMost => found <= bound,
-            Side::LessThan => found < bound,
+            Comparison::AtLeast => found >= bound,
+            Comparison::AtMost => found <= bound,
+            Comparison::LessThan => found < bound,
         }
     }
 }
@@ -106,74 +106,84 @@ fn number(value: f64) -> String {
 
 /// Evaluates all targets, in the order of the workloads.
 pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
-    let find = |subject, work| figures.of(subject, work);
+    let find = |subject, work| figures.medians(subject, work);
     // Quorate's figure divided by another system's.
     let ratio = |work, other, others_work, figure: fn(&Medians) -> f64| {
-        let (own, other) = (find(Subject::Quorate, work)?, find(other, others_work)?);
+        let (own, other) = (find(SystemKind::Quorate, work)?, find(other, others_work)?);
         Some(figure(&own) / figure(&other)).filter(|ratio| ratio.is_finite())
     };
     let rate = |work, other| ratio(work, other, work, |medians| medians.per_second);
     let mut list = vec![Target::new(
         "writes, 1 client: p50, divided by etcd's".into(),
-        Side::AtMost,
+        Comparison::AtMost,
         0.7,
-        ratio(Work::Write1, Subject::Etcd, Work::Write1, |medians| medians.p50_ms),
+        ratio(Workload::Write1, SystemKind::Etcd, Workload::Write1, |medians| {
+            medians.p50_ms
+        }),
     )];
-    for work in [Work::Write64, Work::Write256] {
+    for work in [Workload::Write64, Workload::Write256] {
         let title = work.title();
-        let p99 = ratio(work, Subject::Etcd, work, |medians| medians.p99_ms);
+        let p99 = ratio(work, SystemKind::Etcd, work, |medians| medians.p99_ms);
         list.extend([
             Target::new(
                 format!("{title}: rate, divided by the bare handler's"),
-                Side::AtLeast,
+                Comparison::AtLeast,
                 0.65,
-                rate(work, Subject::Bare),
+                rate(work, SystemKind::Bare),
             ),
             Target::new(
                 format!("{title}: rate, divided by etcd's"),
-                Side::AtLeast,
+                Comparison::AtLeast,
                 2.2,
-                rate(work, Subject::Etcd),
+                rate(work, SystemKind::Etcd),
             )
             .aiming_at(3.0),
-            Target::new(format!("{title}: p99, divided by etcd's"), Side::LessThan, 0.5, p99),
+            Target::new(
+                format!("{title}: p99, divided by etcd's"),
+                Comparison::LessThan,
+                0.5,
+                p99,
+            ),
             Target::new(
                 format!("{title}: rate, divided by JetStream's (an aim)"),
-                Side::AtLeast,
+                Comparison::AtLeast,
                 1.25,
-                rate(work, Subject::Nats),
+                rate(work, SystemKind::Nats),
             ),
         ]);
     }
-    for (other, name, bound) in [(Subject::Etcd, "etcd's", 6.0), (Subject::Nats, "JetStream's", 2.5)] {
+    for (other, name, bound) in [
+        (SystemKind::Etcd, "etcd's", 6.0),
+        (SystemKind::Nats, "JetStream's", 2.5),
+    ] {
         list.push(Target::new(
             format!("writes, 64 WebSockets with 16 in flight: rate, divided by {name} with 1,024 in flight"),
-            Side::AtLeast,
+            Comparison::AtLeast,
             bound,
-            rate(Work::Write1024, other),
+            rate(Workload::Write1024, other),
         ));
     }
-    for (work, what) in [(Work::ReadOne, "reads of one"), (Work::ReadPage, "reads of 50")] {
+    for (work, what) in [(Workload::ReadOne, "reads of one"), (Workload::ReadPage, "reads of 50")] {
         list.push(Target::new(
             format!("{what}, 64 clients: rate, divided by the bare handler's with the same bytes"),
-            Side::AtLeast,
+            Comparison::AtLeast,
             0.7,
-            rate(work, Subject::Bare),
+            rate(work, SystemKind::Bare),
         ));
         list.push(Target::new(
             format!("{what}, 64 clients: rate, divided by etcd's of one"),
-            Side::AtLeast,
+            Comparison::AtLeast,
             2.0,
-            ratio(work, Subject::Etcd, Work::ReadOne, |medians| medians.per_second),
+            ratio(work, SystemKind::Etcd, Workload::ReadOne, |medians| medians.per_second),
         ));
     }
-    let batches = Work::ALL.into_iter().filter(|work| work.is_batch());
+    let batches = Workload::ALL.into_iter().filter(|work| work.is_batch());
     let best = batches
-        .filter_map(|work| find(Subject::Quorate, work))
+        .filter_map(|work| find(SystemKind::Quorate, work))
         .map(|found| found.per_second);
     list.push(Target::new(
         "batches of 100: messages a second, the best of those measured".into(),
-        Side::AtLeast,
+        Comparison::AtLeast,
         100_000.0,
         best.reduce(f64::max),
     ));
@@ -211,21 +221,27 @@ mod tests {
             }
         };
         add(
-            Subject::Quorate,
-            Work::Write64,
+            SystemKind::Quorate,
+            Workload::Write64,
             [9_000.0, 11_000.0, 50_000.0],
             4.0,
             10.0,
         );
-        add(Subject::Etcd, Work::Write64, [100.0, 5_000.0, 5_500.0], 10.0, 20.0);
-        add(Subject::Bare, Work::Write64, [20_000.0; 3], 2.0, 5.0);
-        add(Subject::Quorate, Work::Write1, [1_000.0; 3], 0.7, 2.0);
-        add(Subject::Etcd, Work::Write1, [500.0; 3], 1.0, 3.0);
-        add(Subject::Quorate, Work::ReadPage, [8_000.0; 3], 1.0, 2.0);
-        add(Subject::Etcd, Work::ReadOne, [4_000.0; 3], 1.0, 2.0);
-        add(Subject::Etcd, Work::ReadPage, [100.0; 3], 1.0, 2.0);
-        add(Subject::Quorate, Work::Batch8, [80_000.0; 3], 1.0, 2.0);
-        add(Subject::Quorate, Work::BatchWs16, [120_000.0; 3], 1.0, 2.0);
+        add(
+            SystemKind::Etcd,
+            Workload::Write64,
+            [100.0, 5_000.0, 5_500.0],
+            10.0,
+            20.0,
+        );
+        add(SystemKind::Bare, Workload::Write64, [20_000.0; 3], 2.0, 5.0);
+        add(SystemKind::Quorate, Workload::Write1, [1_000.0; 3], 0.7, 2.0);
+        add(SystemKind::Etcd, Workload::Write1, [500.0; 3], 1.0, 3.0);
+        add(SystemKind::Quorate, Workload::ReadPage, [8_000.0; 3], 1.0, 2.0);
+        add(SystemKind::Etcd, Workload::ReadOne, [4_000.0; 3], 1.0, 2.0);
+        add(SystemKind::Etcd, Workload::ReadPage, [100.0; 3], 1.0, 2.0);
+        add(SystemKind::Quorate, Workload::Batch8, [80_000.0; 3], 1.0, 2.0);
+        add(SystemKind::Quorate, Workload::BatchWs16, [120_000.0; 3], 1.0, 2.0);
         let list = targets(&figures);
         let expect = |words: &str, found: Option<f64>, verdict| {
             let target = find(&list, words);
@@ -256,18 +272,18 @@ mod tests {
         );
         expect("batches of 100", Some(120_000.0), Verdict::Reached);
         assert_eq!(
-            find(&list, "writes, 64 clients: rate, divided by etcd's").asked(),
+            find(&list, "writes, 64 clients: rate, divided by etcd's").format_bound(),
             "at least 2.20 (aim: 3.00)"
         );
-        assert_eq!(find(&list, "batches").shown(), "120000");
-        assert_eq!(find(&list, "256 clients: p99").shown(), "–");
+        assert_eq!(find(&list, "batches").format_found(), "120000");
+        assert_eq!(find(&list, "256 clients: p99").format_found(), "–");
     }
 
     #[test]
     fn a_rate_of_zero_gives_no_ratio() {
         let mut figures = Figures::default();
-        figures.add(Subject::Quorate, Work::Write64, sample(1_000.0, 1.0, 1.0));
-        figures.add(Subject::Etcd, Work::Write64, sample(0.0, 0.0, 0.0));
+        figures.add(SystemKind::Quorate, Workload::Write64, sample(1_000.0, 1.0, 1.0));
+        figures.add(SystemKind::Etcd, Workload::Write64, sample(0.0, 0.0, 0.0));
         let list = targets(&figures);
         let target = find(&list, "writes, 64 clients: rate, divided by etcd's");
         assert_eq!(target.verdict, Verdict::NotMeasured);

@@ -15,7 +15,7 @@ pub(crate) const SOCKETS: usize = 64;
 
 /// A workload. The variants are in running order. Batches come last, because they leave the most background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
-pub(crate) enum Work {
+pub(crate) enum Workload {
     /// One client writes, one message or value at a time
     #[value(name = "write-1")]
     Write1,
@@ -48,18 +48,18 @@ pub(crate) enum Work {
     BatchWs16,
 }
 
-impl Work {
-    pub(crate) const ALL: [Work; 10] = [
-        Work::Write1,
-        Work::Write64,
-        Work::Write256,
-        Work::Write1024,
-        Work::ReadOne,
-        Work::ReadPage,
-        Work::Lock200,
-        Work::Batch8,
-        Work::Batch16,
-        Work::BatchWs16,
+impl Workload {
+    pub(crate) const ALL: [Workload; 10] = [
+        Workload::Write1,
+        Workload::Write64,
+        Workload::Write256,
+        Workload::Write1024,
+        Workload::ReadOne,
+        Workload::ReadPage,
+        Workload::Lock200,
+        Workload::Batch8,
+        Workload::Batch16,
+        Workload::BatchWs16,
     ];
 
     /// Returns the name that the command line uses.
@@ -71,38 +71,38 @@ impl Work {
     /// Returns the name to show in tables.
     pub(crate) fn title(self) -> &'static str {
         match self {
-            Work::Write1 => "writes, 1 client",
-            Work::Write64 => "writes, 64 clients",
-            Work::Write256 => "writes, 256 clients",
-            Work::Write1024 => "writes, 1,024 in flight",
-            Work::ReadOne => "reads of one, 64 clients",
-            Work::ReadPage => "reads of 50, 64 clients",
-            Work::Lock200 => "hand-overs of a lock, 200 owners",
-            Work::Batch8 => "batches of 100, 8 clients",
-            Work::Batch16 => "batches of 100, 16 clients",
-            Work::BatchWs16 => "batches of 100, 16 in flight on WebSockets",
+            Workload::Write1 => "writes, 1 client",
+            Workload::Write64 => "writes, 64 clients",
+            Workload::Write256 => "writes, 256 clients",
+            Workload::Write1024 => "writes, 1,024 in flight",
+            Workload::ReadOne => "reads of one, 64 clients",
+            Workload::ReadPage => "reads of 50, 64 clients",
+            Workload::Lock200 => "hand-overs of a lock, 200 owners",
+            Workload::Batch8 => "batches of 100, 8 clients",
+            Workload::Batch16 => "batches of 100, 16 clients",
+            Workload::BatchWs16 => "batches of 100, 16 in flight on WebSockets",
         }
     }
 
     /// Returns the number of operations in flight.
     pub(crate) fn clients(self) -> usize {
         match self {
-            Work::Write1 => 1,
-            Work::Write64 | Work::ReadOne | Work::ReadPage => 64,
-            Work::Write256 => 256,
-            Work::Write1024 => 1024,
-            Work::Lock200 => 200,
-            Work::Batch8 => 8,
-            Work::Batch16 | Work::BatchWs16 => 16,
+            Workload::Write1 => 1,
+            Workload::Write64 | Workload::ReadOne | Workload::ReadPage => 64,
+            Workload::Write256 => 256,
+            Workload::Write1024 => 1024,
+            Workload::Lock200 => 200,
+            Workload::Batch8 => 8,
+            Workload::Batch16 | Workload::BatchWs16 => 16,
         }
     }
 
     pub(crate) fn is_batch(self) -> bool {
-        matches!(self, Work::Batch8 | Work::Batch16 | Work::BatchWs16)
+        matches!(self, Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16)
     }
 }
 
-impl Serialize for Work {
+impl Serialize for Workload {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&self.name())
     }

@@ -31,7 +31,7 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::node::Node;
-use crate::reader::{Clock, Frame, Place, Reader, Seen};
+use crate::reader::{Clock, Frame, Observations, Progress, Reader};
 
 /// The number of streams that are opened concurrently.
 const OPENED_AT_ONCE: usize = 64;
@@ -79,7 +79,7 @@ async fn main() -> Result<()> {
     run.create_rooms(&rooms).await?;
     let idle_readers = run.open(idle, &rooms).await?;
     let idlers = idle_readers.len();
-    let seen = Arc::new(Mutex::new(Seen::default()));
+    let seen = Arc::new(Mutex::new(Observations::default()));
     let mut idle_tasks = JoinSet::new();
     for (reader, _) in idle_readers {
         idle_tasks.spawn(reader.follow(Arc::default(), seen.clone(), run.clock));
@@ -115,10 +115,10 @@ async fn main() -> Result<()> {
         base.print(&format!("{rooms} rooms, nobody listens"));
         busy.print(&format!("{rooms} rooms, {active} readers"));
     }
-    let wrong = std::mem::take(&mut seen.lock().expect("no holder panics").wrong);
+    let wrong = std::mem::take(&mut seen.lock().expect("no holder panics").errors);
     ensure!(wrong.is_empty(), "idle readers: {wrong:?}");
 
-    run.beside_slow_readers().await?;
+    run.measure_slow_readers().await?;
     idle_tasks.shutdown().await;
     Ok(())
 }
@@ -142,7 +142,10 @@ fn mb(bytes: u64) -> f64 {
 /// Raises the soft limit on open files, which is often too low for this many sockets. The nodes raise their own.
 fn raise_open_files(sockets: usize) -> Result<()> {
     let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
-    ensure!(hard >= sockets as u64 + 512, "the limit on open files is too low: {hard}");
+    ensure!(
+        hard >= sockets as u64 + 512,
+        "the limit on open files is too low: {hard}"
+    );
     Ok(setrlimit(Resource::RLIMIT_NOFILE, hard, hard)?)
 }
 
@@ -164,7 +167,7 @@ struct Load {
     /// The baseline CPU microseconds of a send without readers, or 0 if this measurement is the baseline.
     send_us: f64,
     /// The number of events that the node encoded, or `None` if the build lacks that metric.
-    written_out: Option<f64>,
+    events_encoded: Option<f64>,
     reader_bytes: f64,
 }
 
@@ -185,7 +188,7 @@ impl Load {
         }
         let for_readers = self.cpu.as_secs_f64() * 1e6 - self.send_us * sends;
         let written_out = self
-            .written_out
+            .events_encoded
             .map_or("?".to_owned(), |events| format!("{events:.0} of {sends}"));
         println!(
             "{p50:.1} | {p99:.1} | {max:.1} | | {:.1} | {written_out} | {:.1} kB |",
@@ -234,7 +237,7 @@ impl Run<'_> {
         Ok((self.node.cpu()? - before).as_secs_f64() / begun.elapsed().as_secs_f64())
     }
 
-    async fn written_out(&self) -> Option<f64> {
+    async fn events_encoded(&self) -> Option<f64> {
         let metric = "quorate_http_stream_events_encoded_total";
         self.cluster.metric(self.id, metric).await.ok()
     }
@@ -245,11 +248,11 @@ impl Run<'_> {
         self.create_rooms(&rooms).await?;
         tokio::time::sleep(SETTLE).await;
         let before = self.node.memory()?;
-        let seen = Arc::new(Mutex::new(Seen::default()));
+        let seen = Arc::new(Mutex::new(Observations::default()));
         let mut tasks = JoinSet::new();
         let mut places = Vec::new();
         for (n, (reader, _)) in self.open(readers, &rooms).await?.into_iter().enumerate() {
-            let place = Arc::new(Place::default());
+            let place = Arc::new(Progress::default());
             places.push((n % rooms.len(), place.clone()));
             tasks.spawn(reader.follow(place, seen.clone(), self.clock));
         }
@@ -263,29 +266,29 @@ impl Run<'_> {
         } else {
             per_second * 20.0 / rooms.len() as f64
         };
-        let (written_before, cpu, begun) = (self.written_out().await, self.node.cpu()?, Instant::now());
+        let (written_before, cpu, begun) = (self.events_encoded().await, self.node.cpu()?, Instant::now());
         let sent = try_join_all(
             rooms
                 .iter()
                 .map(|room| self.send_steadily(room, per_second, TEXT_BYTES)),
         )
         .await?;
-        self.all_have_come(&places, &sent).await?;
+        self.wait_all_delivered(&places, &sent).await?;
         let (cpu, lasted) = (self.node.cpu()? - cpu, begun.elapsed());
-        let written_out = match (written_before, self.written_out().await) {
+        let written_out = match (written_before, self.events_encoded().await) {
             (Some(before), Some(after)) => Some(after - before),
             _ => None,
         };
         tasks.shutdown().await;
         let seen = std::mem::take(&mut *seen.lock().expect("no holder panics"));
-        ensure!(seen.wrong.is_empty(), "{name}: {:?}", seen.wrong);
+        ensure!(seen.errors.is_empty(), "{name}: {:?}", seen.errors);
         Ok(Load {
             sends: sent.iter().sum::<u64>() as usize,
             times: seen.times,
             lasted,
             cpu,
             send_us,
-            written_out,
+            events_encoded: written_out,
             reader_bytes: (listening as f64 - before as f64) / readers.max(1) as f64,
         })
     }
@@ -306,7 +309,7 @@ impl Run<'_> {
     }
 
     /// Waits until every reader has the last message of its room. The readers check for gaps themselves.
-    async fn all_have_come(&self, places: &[(usize, Arc<Place>)], sent: &[u64]) -> Result<()> {
+    async fn wait_all_delivered(&self, places: &[(usize, Arc<Progress>)], sent: &[u64]) -> Result<()> {
         eventually("every reader has every message", ARRIVES_WITHIN, async || {
             let behind = places
                 .iter()

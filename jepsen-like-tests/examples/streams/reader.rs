@@ -14,16 +14,16 @@ use tokio::net::{TcpSocket, TcpStream};
 
 /// The observations of all readers in a run.
 #[derive(Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct Observations {
     /// The time from sending a message until a reader received it, for each delivery.
     pub(crate) times: Vec<Duration>,
     /// Errors: messages that were out of order, and the reasons why streams ended.
-    pub(crate) wrong: Vec<String>,
+    pub(crate) errors: Vec<String>,
 }
 
 /// One reader's progress in its room.
 #[derive(Debug, Default)]
-pub(crate) struct Place {
+pub(crate) struct Progress {
     /// The seq of the last message received, or 0 before the first.
     pub(crate) seq: AtomicU64,
 }
@@ -114,7 +114,10 @@ impl Reader {
             if let Some(end) = find(&self.raw, b"\r\n\r\n") {
                 return Ok(String::from_utf8(self.raw.drain(..end + 4).collect())?);
             }
-            ensure!(self.receive().await?, "the node closed the connection before the headers");
+            ensure!(
+                self.receive().await?,
+                "the node closed the connection before the headers"
+            );
         }
     }
 
@@ -187,7 +190,7 @@ impl Reader {
     }
 
     /// Reads until the stream ends or fails, and records the deliveries and the reason for the end.
-    pub(crate) async fn follow(mut self, place: Arc<Place>, seen: Arc<Mutex<Seen>>, clock: Clock) {
+    pub(crate) async fn follow(mut self, place: Arc<Progress>, seen: Arc<Mutex<Observations>>, clock: Clock) {
         let why = loop {
             match self.next().await {
                 Ok(Some(frame)) => {
@@ -199,11 +202,11 @@ impl Reader {
                 Err(error) => break format!("{error:#}"),
             }
         };
-        seen.lock().expect("no holder panics").wrong.push(why);
+        seen.lock().expect("no holder panics").errors.push(why);
     }
 }
 
-fn take(frame: &Frame, place: &Place, seen: &Mutex<Seen>, clock: Clock) -> Result<()> {
+fn take(frame: &Frame, place: &Progress, seen: &Mutex<Observations>, clock: Clock) -> Result<()> {
     match frame.event.as_str() {
         "bookmark" => return Ok(()),
         "message" => {}
@@ -211,11 +214,7 @@ fn take(frame: &Frame, place: &Place, seen: &Mutex<Seen>, clock: Clock) -> Resul
     }
     let message = message(frame)?;
     let before = place.seq.swap(message.seq, Ordering::Relaxed);
-    ensure!(
-        message.seq == before + 1,
-        "message {} came after {before}",
-        message.seq
-    );
+    ensure!(message.seq == before + 1, "message {} came after {before}", message.seq);
     let took = clock.since(message.text)?;
     seen.lock().expect("no holder panics").times.push(took);
     Ok(())

@@ -10,7 +10,7 @@ use futures::future::try_join_all;
 use quorate_torture::wait::eventually;
 use tokio::task::JoinSet;
 
-use crate::reader::{self, Frame, Place, Reader, Seen};
+use crate::reader::{self, Frame, Observations, Progress, Reader};
 use crate::{ARRIVES_WITHIN, Run, mb, percentiles, user};
 
 /// This text size and the rate below are enough to fill the sockets of the slow readers.
@@ -25,31 +25,31 @@ pub(crate) const READERS: usize = FAST_READERS + SLOW_READERS;
 
 impl Run<'_> {
     /// Measures the room without and with slow readers, twice.
-    pub(crate) async fn beside_slow_readers(&self) -> Result<()> {
+    pub(crate) async fn measure_slow_readers(&self) -> Result<()> {
         println!(
             "\nA room with texts of {LARGE_TEXT_BYTES} bytes, {LARGE_PER_SECOND} a second, and {FAST_READERS} readers:\n"
         );
         println!("| readers who do not read | deliveries/s | p50 ms | p99 ms | max ms | memory before, at most |");
         println!("|---|---|---|---|---|---|");
         for slow in [0, SLOW_READERS, 0, SLOW_READERS] {
-            self.beside(slow).await?;
+            self.measure_with_slow_readers(slow).await?;
         }
         Ok(())
     }
 
     /// Sends large texts to a room with normal readers and `slow` readers that read nothing. After the node has dropped
     /// the slow readers, they read what is left in their sockets and resume.
-    async fn beside(&self, slow: usize) -> Result<()> {
+    async fn measure_with_slow_readers(&self, slow: usize) -> Result<()> {
         static RUN: AtomicUsize = AtomicUsize::new(0);
         let room = format!("large-{}", RUN.fetch_add(1, Ordering::Relaxed));
         self.create_rooms(std::slice::from_ref(&room)).await?;
         let before = self.node.memory()?;
-        let given_up_before = self.given_up().await?;
-        let seen = Arc::new(Mutex::new(Seen::default()));
+        let given_up_before = self.dropped_readers().await?;
+        let seen = Arc::new(Mutex::new(Observations::default()));
         let mut tasks = JoinSet::new();
         let mut places = Vec::new();
         for (reader, _) in self.open(FAST_READERS, std::slice::from_ref(&room)).await? {
-            let place = Arc::new(Place::default());
+            let place = Arc::new(Progress::default());
             places.push((0, place.clone()));
             tasks.spawn(reader.follow(place, seen.clone(), self.clock));
         }
@@ -70,11 +70,11 @@ impl Run<'_> {
             sent = self.send_steadily(&room, LARGE_PER_SECOND, LARGE_TEXT_BYTES) => sent?,
             failed = watch => { failed?; unreachable!("the loop never ends") }
         };
-        self.all_have_come(&places, &[sent]).await?;
+        self.wait_all_delivered(&places, &[sent]).await?;
         let lasted = begun.elapsed();
         tasks.shutdown().await;
         let seen = std::mem::take(&mut *seen.lock().expect("no holder panics"));
-        ensure!(seen.wrong.is_empty(), "{room}: {:?}", seen.wrong);
+        ensure!(seen.errors.is_empty(), "{room}: {:?}", seen.errors);
         let [p50, p99, max] = percentiles(&seen.times);
         println!(
             "| {slow} | {:.0} | {p50:.1} | {p99:.1} | {max:.1} | {:.1}, {:.1} MB |",
@@ -86,7 +86,7 @@ impl Run<'_> {
             return Ok(());
         }
         eventually("the node gives the slow readers up", GIVEN_UP_WITHIN, async || {
-            let given_up = self.given_up().await.map_err(|error| error.to_string())? - given_up_before;
+            let given_up = self.dropped_readers().await.map_err(|error| error.to_string())? - given_up_before;
             if given_up as usize >= slow {
                 Ok(())
             } else {
@@ -102,7 +102,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn given_up(&self) -> Result<f64> {
+    async fn dropped_readers(&self) -> Result<f64> {
         self.cluster.metric(self.id, "quorate_http_slow_consumers_total").await
     }
 
@@ -132,11 +132,7 @@ impl Run<'_> {
 
     fn is_next(&self, frame: &Frame, seq: &mut u64) -> Result<()> {
         let message = reader::message(frame)?;
-        ensure!(
-            message.seq == *seq + 1,
-            "a slow reader got {} after {seq}",
-            message.seq
-        );
+        ensure!(message.seq == *seq + 1, "a slow reader got {} after {seq}", message.seq);
         *seq = message.seq;
         Ok(())
     }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use quorate_storage::check_agreement;
+use quorate_storage::check_consistency;
 use quorate_storage::log::{LogStore, MemoryLog};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{MemoryState, StateStore};
@@ -48,23 +48,23 @@ impl Disk {
         }
     }
 
-    /// Runs the checks that a real node makes at startup (see `quorate_storage::check_agreement`).
+    /// Runs the checks that a real node makes at startup (see `quorate_storage::check_consistency`).
     pub(crate) fn check(&self, dir: &NodeDir) -> Result<(), String> {
         let applied = self.state.applied().map_err(|error| error.to_string())?.last;
-        check_agreement(dir, &self.log.state(), applied, self.state.installed()).map_err(|error| error.to_string())
+        check_consistency(dir, &self.log.state(), applied, self.state.installed()).map_err(|error| error.to_string())
     }
 }
 
 /// How long a disk takes to sync. The slow-disk fault changes this.
 #[derive(Debug)]
-pub(crate) struct Speed {
+pub(crate) struct DiskSpeed {
     sync_ms_max: AtomicU64,
 }
 
 /// The longest sync of a healthy disk.
 pub(crate) const SYNC_MS_MAX: u64 = 3;
 
-impl Default for Speed {
+impl Default for DiskSpeed {
     fn default() -> Self {
         Self {
             sync_ms_max: AtomicU64::new(SYNC_MS_MAX),
@@ -72,14 +72,14 @@ impl Default for Speed {
     }
 }
 
-impl Speed {
+impl DiskSpeed {
     pub(crate) fn set(&self, sync_ms_max: u64) {
         self.sync_ms_max.store(sync_ms_max, Ordering::Relaxed);
     }
 }
 
 /// Syncs the log at random intervals for as long as the node runs.
-pub(crate) async fn keep_syncing(log: MemoryLog, speed: Arc<Speed>, mut rng: ChaCha8Rng) {
+pub(crate) async fn sync_loop(log: MemoryLog, speed: Arc<DiskSpeed>, mut rng: ChaCha8Rng) {
     loop {
         let max = speed.sync_ms_max.load(Ordering::Relaxed);
         tokio::time::sleep(Duration::from_millis(rng.random_range(1..=max))).await;

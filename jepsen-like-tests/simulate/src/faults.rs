@@ -24,7 +24,7 @@ const JUMP_MS: std::ops::Range<i64> = -7_200_000..7_200_000;
 
 /// How a link is broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Cut {
+pub(crate) enum CutKind {
     /// Messages are delayed until the link is repaired, as when TCP retransmits lost packets.
     Hold,
     /// Messages are lost, and open connections time out.
@@ -45,7 +45,7 @@ pub(crate) enum Fault {
     },
     /// No messages pass between the two groups of nodes.
     Partition {
-        cut: Cut,
+        cut: CutKind,
         one: Vec<u64>,
         other: Vec<u64>,
     },
@@ -86,9 +86,11 @@ impl Fault {
             Self::Crash { .. } => "crash",
             Self::PowerLoss { nodes } if nodes.len() > 1 => "power loss of several",
             Self::PowerLoss { .. } => "power loss",
-            Self::Partition { cut: Cut::Hold, .. } => "partition (held)",
-            Self::Partition { cut: Cut::Drop, .. } => "partition (dropped)",
-            Self::Partition { cut: Cut::OneWay, .. } => "partition (one way)",
+            Self::Partition { cut: CutKind::Hold, .. } => "partition (held)",
+            Self::Partition { cut: CutKind::Drop, .. } => "partition (dropped)",
+            Self::Partition {
+                cut: CutKind::OneWay, ..
+            } => "partition (one way)",
             Self::SlowDisk { .. } => "slow disk",
             Self::SlowNetwork { .. } => "slow network",
             Self::ClockJump { .. } => "clock jump",
@@ -109,36 +111,36 @@ impl fmt::Display for Fault {
 }
 
 /// The state of the cluster that determines which faults are possible.
-pub(crate) struct Situation {
+pub(crate) struct ClusterState {
     /// The members that are not permanently lost.
     pub(crate) members: BTreeSet<u64>,
     pub(crate) running: BTreeSet<u64>,
     /// The links that are already broken, keyed by their two node ids, the smaller first.
-    pub(crate) broken: BTreeMap<(u64, u64), Cut>,
+    pub(crate) broken: BTreeMap<(u64, u64), CutKind>,
     /// Whether the membership may change: no other change is known to be in progress, and all members are running.
     pub(crate) may_change: bool,
     pub(crate) leader: Option<u64>,
 }
 
 /// The next fault, its duration, and the pause until the fault after it.
-pub(crate) struct Drawn {
+pub(crate) struct NextFault {
     pub(crate) fault: Option<Fault>,
-    pub(crate) lasts: Duration,
+    pub(crate) duration: Duration,
     pub(crate) pause: Duration,
 }
 
-pub(crate) fn draw(rng: &mut ChaCha8Rng, situation: &Situation) -> Drawn {
+pub(crate) fn next_fault(rng: &mut ChaCha8Rng, situation: &ClusterState) -> NextFault {
     let fault = draw_fault(rng, situation);
     // Most faults are short, and a few are long.
     let longest = LASTS_MS.start.max(LASTS_MS.end >> rng.random_range(0..5));
-    Drawn {
+    NextFault {
         fault,
-        lasts: Duration::from_millis(rng.random_range(LASTS_MS.start..=longest)),
+        duration: Duration::from_millis(rng.random_range(LASTS_MS.start..=longest)),
         pause: Duration::from_millis(rng.random_range(PAUSE_MS)),
     }
 }
 
-fn draw_fault(rng: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
+fn draw_fault(rng: &mut ChaCha8Rng, situation: &ClusterState) -> Option<Fault> {
     let running: Vec<u64> = situation.running.iter().copied().collect();
     let members: Vec<u64> = situation.members.iter().copied().collect();
     let any = *running.choose(rng)?;
@@ -178,8 +180,8 @@ fn draw_fault(rng: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
     })
 }
 
-fn partition(rng: &mut ChaCha8Rng, situation: &Situation, members: &[u64], node: u64) -> Option<Fault> {
-    let cut = *[Cut::Hold, Cut::Drop, Cut::OneWay].choose(rng)?;
+fn partition(rng: &mut ChaCha8Rng, situation: &ClusterState, members: &[u64], node: u64) -> Option<Fault> {
+    let cut = *[CutKind::Hold, CutKind::Drop, CutKind::OneWay].choose(rng)?;
     let mut others: Vec<u64> = members.iter().copied().filter(|other| *other != node).collect();
     others.shuffle(rng);
     let (one, other) = match rng.random_range(0..3) {

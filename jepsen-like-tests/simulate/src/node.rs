@@ -21,8 +21,8 @@ use rand_chacha::ChaCha8Rng;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use crate::clients::{self, CLIENTS, Stage};
-use crate::disk::{Disk, Identity, Speed, keep_syncing, snapshot_dir};
+use crate::clients::{self, CLIENTS, ClientState};
+use crate::disk::{Disk, DiskSpeed, Identity, snapshot_dir, sync_loop};
 use crate::transport::{Connections, SimulatedListener, SimulatedTcp};
 use crate::wall::WallClock;
 
@@ -34,7 +34,7 @@ const FREE_BYTES: u64 = 1 << 40;
 /// Small enough that nodes occasionally purge their logs during a simulation.
 const LOG_BYTES_MAX: u64 = 16 << 10;
 /// The time-out of an operator request. The simulation continues without waiting for the result.
-const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
+const ADMIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The product's default timers.
 const HEARTBEAT_MS: u64 = 100;
@@ -43,7 +43,7 @@ const ELECTION_MAX_MS: u64 = 1000;
 
 /// An operator's request to a node.
 #[derive(Debug)]
-pub(crate) enum Order {
+pub(crate) enum AdminRequest {
     Snapshot,
     Transfer,
     Add { id: u64, replaces: Option<u64> },
@@ -56,10 +56,10 @@ pub(crate) struct Node {
     seed: u64,
     dir: PathBuf,
     members: Vec<InitialMember>,
-    stage: Arc<Stage>,
+    stage: Arc<ClientState>,
     connections: Connections,
-    pub(crate) speed: Arc<Speed>,
-    pub(crate) wall: WallClock,
+    pub(crate) speed: Arc<DiskSpeed>,
+    pub(crate) wall_clock: WallClock,
     identity: Arc<Identity>,
     /// How many times the process has been started.
     runs: AtomicU64,
@@ -68,7 +68,7 @@ pub(crate) struct Node {
     /// An older copy of the disk. If set, the next process starts on it instead of on `disk`.
     copy: Mutex<Option<Disk>>,
     core: Mutex<Option<Core>>,
-    orders: Mutex<Option<mpsc::UnboundedSender<Order>>>,
+    orders: Mutex<Option<mpsc::UnboundedSender<AdminRequest>>>,
     /// The reason why the process exited on its own, if it did.
     ended: Arc<Mutex<Option<String>>>,
 }
@@ -79,7 +79,7 @@ impl Node {
         seed: u64,
         dir: PathBuf,
         members: Vec<InitialMember>,
-        stage: Arc<Stage>,
+        stage: Arc<ClientState>,
         connections: Connections,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -90,7 +90,7 @@ impl Node {
             stage,
             connections,
             speed: Arc::default(),
-            wall: WallClock::of(id, seed),
+            wall_clock: WallClock::new(id, seed),
             identity: Arc::default(),
             runs: AtomicU64::new(0),
             disk: Mutex::new(Disk::empty()),
@@ -118,7 +118,7 @@ impl Node {
         self.runs.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn order(&self, order: Order) {
+    pub(crate) fn request(&self, order: AdminRequest) {
         if let Some(orders) = &*lock(&self.orders) {
             // A node that is shutting down ignores requests.
             let _ = orders.send(order);
@@ -131,12 +131,12 @@ impl Node {
     }
 
     /// Takes the reason why the process exited on its own, if it did.
-    pub(crate) fn take_ended(&self) -> Option<String> {
+    pub(crate) fn take_exit_reason(&self) -> Option<String> {
         lock(&self.ended).take()
     }
 
     /// Drops the handles to a process that has crashed or exited.
-    pub(crate) fn forget_process(&self) {
+    pub(crate) fn clear_process(&self) {
         *lock(&self.core) = None;
         *lock(&self.orders) = None;
     }
@@ -156,7 +156,7 @@ impl Node {
             disk.clone()
         });
         disk.check(&dir)?;
-        let syncing = keep_syncing(disk.log.clone(), self.speed.clone(), ChaCha8Rng::from_rng(&mut rng));
+        let syncing = sync_loop(disk.log.clone(), self.speed.clone(), ChaCha8Rng::from_rng(&mut rng));
         tokio::spawn(syncing);
         let core = self.start(&dir, &disk, run).await?;
         if is_on_copy {
@@ -167,7 +167,7 @@ impl Node {
         *lock(&self.orders) = Some(orders);
         for number in 0..CLIENTS {
             let rng = ChaCha8Rng::from_rng(&mut rng);
-            tokio::spawn(clients::work(self.stage.clone(), core.clone(), rng, number));
+            tokio::spawn(clients::run_client(self.stage.clone(), core.clone(), rng, number));
         }
         while let Some(order) = given.recv().await {
             tokio::spawn(execute(core.clone(), order));
@@ -181,7 +181,7 @@ impl Node {
         let listener = SimulatedListener::bind(PEER_PORT, self.connections.clone())
             .await
             .context("failed to listen")?;
-        let (ended, identity, wall) = (self.ended.clone(), self.identity.clone(), self.wall.clone());
+        let (ended, identity, wall) = (self.ended.clone(), self.identity.clone(), self.wall_clock.clone());
         let parts = Parts {
             store_id: u128::from(self.id) * 1000,
             run: RunId(u128::from(self.id) << 64 | u128::from(run)),
@@ -269,12 +269,12 @@ pub(crate) fn member(id: u64) -> InitialMember {
     }
 }
 
-async fn execute(core: Core, order: Order) {
-    let deadline = (tokio::time::Instant::now() + ORDER_TIMEOUT).into_std();
+async fn execute(core: Core, order: AdminRequest) {
+    let deadline = (tokio::time::Instant::now() + ADMIN_TIMEOUT).into_std();
     let done = match order {
-        Order::Snapshot => core.take_snapshot().await,
-        Order::Transfer => core.transfer(None, deadline).await.map(|_| ()),
-        Order::Add { id, replaces } => {
+        AdminRequest::Snapshot => core.take_snapshot().await,
+        AdminRequest::Transfer => core.transfer(None, deadline).await.map(|_| ()),
+        AdminRequest::Add { id, replaces } => {
             let InitialMember {
                 id,
                 peer_addr,
@@ -288,7 +288,7 @@ async fn execute(core: Core, order: Order) {
             };
             core.add_node(node, deadline).await.map(|_| ())
         }
-        Order::Remove { id } => core.remove_node(id, deadline).await,
+        AdminRequest::Remove { id } => core.remove_node(id, deadline).await,
     };
     if let Err(error) = done {
         tracing::debug!(%error, "an operator request failed");

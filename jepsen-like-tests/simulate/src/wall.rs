@@ -18,7 +18,7 @@ pub(crate) struct WallClock {
 
 impl WallClock {
     /// Creates a node's clock. It uses its own random number generator, so that it does not shift other random choices.
-    pub(crate) fn of(node: u64, seed: u64) -> Self {
+    pub(crate) fn new(node: u64, seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed.rotate_left(32) ^ node);
         Self {
             offset_ms: Arc::new(AtomicI64::new(rng.random_range(OFFSET_MS))),

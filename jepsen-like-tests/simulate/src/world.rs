@@ -21,11 +21,11 @@ use serde_json::json;
 use tempfile::TempDir;
 use turmoil::Sim;
 
-use crate::clients::{ROOMS, STREAM_ROOM, Stage, whole_room};
+use crate::clients::{ClientState, ROOMS, STREAM_ROOM, all_messages};
 use crate::disk::{Disk, SYNC_MS_MAX};
-use crate::faults::{Cut, Drawn, Fault, LATENCY_MS_MAX, Situation, draw, link};
-use crate::invariants::{Seen, Watch};
-use crate::node::{Node, Order, host, member, round_trip_ms};
+use crate::faults::{ClusterState, CutKind, Fault, LATENCY_MS_MAX, NextFault, link, next_fault};
+use crate::invariants::{InvariantChecker, NodeView};
+use crate::node::{AdminRequest, Node, host, member, round_trip_ms};
 use crate::outcome::{Counts, Outcome};
 use crate::transport::Connections;
 
@@ -103,15 +103,15 @@ fn text_of(panic: &(dyn std::any::Any + Send)) -> String {
 type Violation = (String, String);
 
 /// A scheduled action, usually the end of a fault.
-enum Due {
+enum ScheduledAction {
     Restart(u64),
     Repair {
-        cut: Cut,
+        cut: CutKind,
         one: Vec<u64>,
         other: Vec<u64>,
     },
     RequestPendingAdd,
-    PutBack {
+    RestoreCopy {
         node: u64,
         copy: Disk,
     },
@@ -137,23 +137,23 @@ struct World {
     /// The start time of the current step, used as the history's clock.
     time_ns: Arc<AtomicU64>,
     dir: TempDir,
-    stage: Arc<Stage>,
+    stage: Arc<ClientState>,
     connections: Connections,
     nodes: BTreeMap<u64, Arc<Node>>,
     running: BTreeSet<u64>,
     /// Nodes that are lost permanently or were removed from the cluster.
-    gone: BTreeSet<u64>,
+    retired: BTreeSet<u64>,
     /// The node that is being added, and the node that it replaces, if any.
-    wanted: Option<(u64, Option<u64>)>,
+    pending_add: Option<(u64, Option<u64>)>,
     /// The node that runs on an older copy of its disk, and its deadline for exiting. No new fault starts meanwhile.
     on_copy: Option<(u64, Duration)>,
-    broken: BTreeMap<(u64, u64), Cut>,
-    due: BTreeMap<(Duration, u64), Due>,
+    broken: BTreeMap<(u64, u64), CutKind>,
+    scheduled: BTreeMap<(Duration, u64), ScheduledAction>,
     /// The number of the latest slow-disk fault on each node, and of the latest slow-network fault. They keep the end
     /// of an earlier fault from ending a later one.
     slow_disks: BTreeMap<u64, u64>,
     slow_network: u64,
-    watch: Watch,
+    invariants: InvariantChecker,
     /// All leaders so far, as (term, node id).
     leaders: BTreeSet<(u64, u64)>,
     /// The entries of `leaders` that were still leading after the last step.
@@ -197,18 +197,18 @@ impl World {
                 .prefix("quorate-simulate-")
                 .tempdir()
                 .expect("a temporary folder can be made"),
-            stage: Stage::new(History::by_clock(Box::new(clock))),
+            stage: ClientState::new(History::with_clock(Box::new(clock))),
             connections: Connections::default(),
             nodes: BTreeMap::new(),
             running: BTreeSet::new(),
-            gone: BTreeSet::new(),
-            wanted: None,
+            retired: BTreeSet::new(),
+            pending_add: None,
             on_copy: None,
             broken: BTreeMap::new(),
-            due: BTreeMap::new(),
+            scheduled: BTreeMap::new(),
             slow_disks: BTreeMap::new(),
             slow_network: 0,
-            watch: Watch::new(),
+            invariants: InvariantChecker::new(),
             leaders: BTreeSet::new(),
             leading: BTreeSet::new(),
             installed: BTreeMap::new(),
@@ -251,12 +251,12 @@ impl World {
         self.heal();
         self.converge()?;
         self.count();
-        self.judge()
+        self.check_history()
     }
 
     fn count(&mut self) {
         self.counts.simulated = self.sim.elapsed();
-        self.counts.operations = self.stage.answered();
+        self.counts.operations = self.stage.completed_operations();
     }
 
     /// Appends each node's state to the trace, to help with debugging.
@@ -270,7 +270,7 @@ impl World {
                     core.applied.borrow().log_id.map(|id| id.index),
                     core.book.members().into_keys().collect::<Vec<_>>()
                 ),
-                None => format!("down, gone: {}", self.gone.contains(&node.id)),
+                None => format!("down, gone: {}", self.retired.contains(&node.id)),
             };
             let _ = writeln!(self.trace, "{}: {log:?}; {state}", node.host());
         }
@@ -282,23 +282,23 @@ impl World {
         if let Err(error) = self.sim.step() {
             return Err(("a node that does not start".to_owned(), error.to_string()));
         }
-        while let Some((&(time, number), _)) = self.due.first_key_value()
+        while let Some((&(time, number), _)) = self.scheduled.first_key_value()
             && time <= self.sim.elapsed()
         {
-            let due = self.due.remove(&(time, number)).expect("it was just there");
-            self.end(due);
+            let due = self.scheduled.remove(&(time, number)).expect("it was just there");
+            self.run_scheduled(due);
         }
-        self.await_refusal()?;
+        self.check_exit_on_copy()?;
         self.handle_exits()?;
         let of_cluster = self.nodes.values().map(|node| &**node);
-        let seen = match self.watch.look(of_cluster) {
+        let seen = match self.invariants.check(of_cluster) {
             Ok(seen) => seen,
             Err(what) => return Err(split(what)),
         };
-        let leads = |node: &Seen| Some((node.leads?, node.id));
+        let leads = |node: &NodeView| Some((node.leader_term?, node.id));
         self.leading = seen.values().filter_map(leads).collect();
         for node in seen.values() {
-            if let Some(term) = node.leads
+            if let Some(term) = node.leader_term
                 && self.leaders.insert((term, node.id))
             {
                 self.counts.elections += 1;
@@ -333,7 +333,9 @@ impl World {
     /// Cleans up nodes that exited because they were removed. An exit for any other reason is a violation.
     fn handle_exits(&mut self) -> Result<(), Violation> {
         for node in self.nodes.values() {
-            let Some(reason) = node.take_ended() else { continue };
+            let Some(reason) = node.take_exit_reason() else {
+                continue;
+            };
             if !self.running.contains(&node.id) {
                 continue;
             }
@@ -341,10 +343,10 @@ impl World {
                 return Err(("a node that ends".to_owned(), format!("node {}: {reason}", node.id)));
             }
             let _ = writeln!(self.trace, "{:?} node {} was removed", self.sim.elapsed(), node.id);
-            self.gone.insert(node.id);
+            self.retired.insert(node.id);
             self.running.remove(&node.id);
             self.sim.crash(node.host());
-            node.forget_process();
+            node.clear_process();
         }
         Ok(())
     }
@@ -358,15 +360,19 @@ impl World {
     /// Injects a random fault, if the chosen one is possible. Returns the pause until the next fault.
     fn inject_random_fault(&mut self) -> Duration {
         let members = self.members();
-        let situation = Situation {
+        let situation = ClusterState {
             running: self.running.intersection(&members).copied().collect(),
             // An operator makes one membership change at a time, and none while a node is down.
-            may_change: self.wanted.is_none() && members.is_subset(&self.running),
-            members: members.difference(&self.gone).copied().collect(),
+            may_change: self.pending_add.is_none() && members.is_subset(&self.running),
+            members: members.difference(&self.retired).copied().collect(),
             broken: self.broken.clone(),
             leader: self.leader(),
         };
-        let Drawn { fault, lasts, pause } = draw(&mut self.rng, &situation);
+        let NextFault {
+            fault,
+            duration: lasts,
+            pause,
+        } = next_fault(&mut self.rng, &situation);
         if let Some(fault) = fault {
             let _ = writeln!(self.trace, "{:?} {fault} for {lasts:?}", self.sim.elapsed());
             *self.counts.faults.entry(fault.kind()).or_default() += 1;
@@ -397,9 +403,9 @@ impl World {
                         .copied()
                         .filter(|other| self.link_works(id, *other))
                         .collect();
-                    self.cut(Cut::Drop, &[id], &others);
+                    self.cut(CutKind::Drop, &[id], &others);
                     self.crash(id, Some(lasts));
-                    self.repair(Cut::Drop, &[id], &others);
+                    self.repair(CutKind::Drop, &[id], &others);
                 }
             }
             Fault::Partition { cut, one, other } => {
@@ -407,38 +413,38 @@ impl World {
                 for (a, b) in pairs(&one, &other) {
                     self.broken.insert(link(a, b), cut);
                 }
-                self.later(lasts, Due::Repair { cut, one, other });
+                self.schedule(lasts, ScheduledAction::Repair { cut, one, other });
             }
             Fault::SlowDisk { node, sync_ms_max } => {
                 self.nodes[&node].speed.set(sync_ms_max);
                 let fault = self.number + 1;
                 self.slow_disks.insert(node, fault);
-                self.later(lasts, Due::HealDisk { node, fault });
+                self.schedule(lasts, ScheduledAction::HealDisk { node, fault });
             }
             Fault::SlowNetwork { latency_ms_max } => {
                 let slow = Duration::from_millis(latency_ms_max).max(latency(self.seed).1);
                 self.sim.set_max_message_latency(slow);
                 let fault = self.number + 1;
                 self.slow_network = fault;
-                self.later(lasts, Due::HealNetwork { fault });
+                self.schedule(lasts, ScheduledAction::HealNetwork { fault });
             }
-            Fault::ClockJump { node, by_ms } => self.nodes[&node].wall.jump(by_ms),
+            Fault::ClockJump { node, by_ms } => self.nodes[&node].wall_clock.jump(by_ms),
             Fault::CopyDisk { node } => self.copy_disk(node),
-            Fault::Snapshot { node } => self.nodes[&node].order(Order::Snapshot),
+            Fault::Snapshot { node } => self.nodes[&node].request(AdminRequest::Snapshot),
             Fault::Transfer => {
                 if let Some(leader) = self.leader() {
-                    self.nodes[&leader].order(Order::Transfer);
+                    self.nodes[&leader].request(AdminRequest::Transfer);
                 }
             }
             Fault::AddNode => self.add_node(None),
             Fault::RemoveNode { node } => {
                 if let Some(leader) = self.leader() {
-                    self.nodes[&leader].order(Order::Remove { id: node });
+                    self.nodes[&leader].request(AdminRequest::Remove { id: node });
                 }
             }
             Fault::ReplaceNode { node } => {
                 self.crash(node, None);
-                self.gone.insert(node);
+                self.retired.insert(node);
                 self.add_node(Some(node));
             }
         }
@@ -450,22 +456,22 @@ impl World {
         let mut listed: Vec<u64> = self.members().into_iter().collect();
         listed.push(id);
         self.add_host(id, &listed);
-        self.wanted = Some((id, replaces));
+        self.pending_add = Some((id, replaces));
         self.request_pending_add();
     }
 
     /// Asks the leader for the pending membership change, and schedules retries until it has taken effect.
     fn request_pending_add(&mut self) {
-        let Some((id, replaces)) = self.wanted else { return };
+        let Some((id, replaces)) = self.pending_add else { return };
         if let Some(leader) = self.leader() {
             let members = self.members();
             if members.contains(&id) && replaces.is_none_or(|old| !members.contains(&old)) {
-                self.wanted = None;
+                self.pending_add = None;
                 return;
             }
-            self.nodes[&leader].order(Order::Add { id, replaces });
+            self.nodes[&leader].request(AdminRequest::Add { id, replaces });
         }
-        self.later(RETRY_INTERVAL, Due::RequestPendingAdd);
+        self.schedule(RETRY_INTERVAL, ScheduledAction::RequestPendingAdd);
     }
 
     fn crash(&mut self, id: u64, restart_after: Option<Duration>) {
@@ -473,43 +479,43 @@ impl World {
             return;
         }
         self.sim.crash(host(id));
-        self.nodes[&id].forget_process();
+        self.nodes[&id].clear_process();
         if let Some(after) = restart_after {
-            self.later(after, Due::Restart(id));
+            self.schedule(after, ScheduledAction::Restart(id));
         }
     }
 
-    fn later(&mut self, after: Duration, due: Due) {
+    fn schedule(&mut self, after: Duration, due: ScheduledAction) {
         self.number += 1;
-        self.due.insert((self.sim.elapsed() + after, self.number), due);
+        self.scheduled.insert((self.sim.elapsed() + after, self.number), due);
     }
 
-    fn end(&mut self, due: Due) {
+    fn run_scheduled(&mut self, due: ScheduledAction) {
         match due {
-            Due::Restart(id) => {
-                if !self.gone.contains(&id) && self.running.insert(id) {
+            ScheduledAction::Restart(id) => {
+                if !self.retired.contains(&id) && self.running.insert(id) {
                     self.sim.bounce(host(id));
                 }
             }
-            Due::Repair { cut, one, other } => {
+            ScheduledAction::Repair { cut, one, other } => {
                 self.repair(cut, &one, &other);
                 for (a, b) in pairs(&one, &other) {
                     self.broken.remove(&link(a, b));
                 }
             }
-            Due::PutBack { node, copy } => self.put_back(node, copy),
-            Due::RequestPendingAdd => self.request_pending_add(),
-            Due::HealDisk { node, fault } => {
+            ScheduledAction::RestoreCopy { node, copy } => self.restore_copy(node, copy),
+            ScheduledAction::RequestPendingAdd => self.request_pending_add(),
+            ScheduledAction::HealDisk { node, fault } => {
                 if self.slow_disks.get(&node) == Some(&fault) {
                     self.nodes[&node].speed.set(SYNC_MS_MAX);
                 }
             }
-            Due::HealNetwork { fault } => {
+            ScheduledAction::HealNetwork { fault } => {
                 if self.slow_network == fault {
                     self.sim.set_max_message_latency(latency(self.seed).1);
                 }
             }
-            Due::TimeOut { connections } => {
+            ScheduledAction::TimeOut { connections } => {
                 for number in connections {
                     self.connections.time_out(number);
                 }
@@ -517,28 +523,28 @@ impl World {
         }
     }
 
-    fn cut(&mut self, cut: Cut, one: &[u64], other: &[u64]) {
-        if cut != Cut::Hold {
+    fn cut(&mut self, cut: CutKind, one: &[u64], other: &[u64]) {
+        if cut != CutKind::Hold {
             let address = |id: u64| self.sim.lookup(host(id));
             let between = |(a, b)| self.connections.between(address(a), address(b));
             let connections = pairs(one, other).flat_map(between).collect();
-            self.later(USER_TIMEOUT, Due::TimeOut { connections });
+            self.schedule(USER_TIMEOUT, ScheduledAction::TimeOut { connections });
         }
         for (a, b) in pairs(one, other).map(|(a, b)| (host(a), host(b))) {
             match cut {
-                Cut::Hold => self.sim.hold(a, b),
-                Cut::Drop => self.sim.partition(a, b),
-                Cut::OneWay => self.sim.partition_oneway(a, b),
+                CutKind::Hold => self.sim.hold(a, b),
+                CutKind::Drop => self.sim.partition(a, b),
+                CutKind::OneWay => self.sim.partition_oneway(a, b),
             }
         }
     }
 
-    fn repair(&self, cut: Cut, one: &[u64], other: &[u64]) {
+    fn repair(&self, cut: CutKind, one: &[u64], other: &[u64]) {
         for (a, b) in pairs(one, other).map(|(a, b)| (host(a), host(b))) {
             match cut {
-                Cut::Hold => self.sim.release(a, b),
-                Cut::Drop => self.sim.repair(a, b),
-                Cut::OneWay => self.sim.repair_oneway(a, b),
+                CutKind::Hold => self.sim.release(a, b),
+                CutKind::Drop => self.sim.repair(a, b),
+                CutKind::OneWay => self.sim.repair_oneway(a, b),
             }
         }
     }
@@ -550,8 +556,8 @@ impl World {
 
     fn heal(&mut self) {
         let _ = writeln!(self.trace, "{:?} healing", self.sim.elapsed());
-        for due in std::mem::take(&mut self.due).into_values() {
-            self.end(due);
+        for due in std::mem::take(&mut self.scheduled).into_values() {
+            self.run_scheduled(due);
         }
     }
 
@@ -565,7 +571,7 @@ impl World {
         })?;
         self.stage.stop();
         self.until("the pending membership change is complete", |world| {
-            world.wanted.is_none()
+            world.pending_add.is_none()
         })?;
         self.until("all voters have applied the same entries", Self::all_caught_up)?;
         if round_trip_ms(self.seed) > 0 {
@@ -612,7 +618,7 @@ impl World {
         })
     }
 
-    fn judge(&mut self) -> Result<(), Violation> {
+    fn check_history(&mut self) -> Result<(), Violation> {
         let leader = self.leader().expect("a leader was waited for");
         let core = self.nodes[&leader].core().expect("it runs");
         let voters: BTreeSet<u64> = core.raft.voter_ids().collect();
@@ -661,7 +667,7 @@ impl World {
                 ..Entry::default()
             };
             self.stage.begin(f, begun).ok(Entry {
-                value: Some(json!(whole_room(state, room))),
+                value: Some(json!(all_messages(state, room))),
                 ..Entry::default()
             });
         }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::operation::Outcome;
 use super::pairs::pairs;
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const UPLOAD: &str = "file.upload";
@@ -36,23 +36,23 @@ impl Checker for Files {
         "files"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "every acknowledged upload is read back intact, ends up on a majority of the disks, and is served by every node"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["acknowledged uploads", "reads", "drained nodes"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let mut uploads: BTreeMap<&str, String> = BTreeMap::new();
         let mut reads: Vec<(&str, u64, String)> = Vec::new();
         let mut nodes: Vec<(&str, Drained)> = Vec::new();
         for pair in pairs(events, &["file."])? {
             match pair.f() {
                 _ if pair.outcome() != Outcome::Done => {}
-                UPLOAD => drop(uploads.insert(pair.key()?, pair.asked()?)),
+                UPLOAD => drop(uploads.insert(pair.key()?, pair.request_value()?)),
                 READ => reads.push((pair.key()?, pair.index(), pair.answered()?)),
                 DRAIN => nodes.push((pair.key()?, pair.answered()?)),
                 other => bail!("event {}: unknown operation {other}", pair.index()),
@@ -60,7 +60,7 @@ impl Checker for Files {
         }
         for (name, index, came) in &reads {
             if uploads.get(name) != Some(came) {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "not what was uploaded: event {index} got {came} for {name}"
                 ));
             }
@@ -68,13 +68,13 @@ impl Checker for Files {
         for name in uploads.keys().copied() {
             let copies = nodes.iter().filter(|(_, has)| has.stored.contains(name)).count();
             if !nodes.is_empty() && copies <= nodes.len() / 2 {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "no majority: {name} is on {copies} of {} disks",
                     nodes.len()
                 ));
             }
             for (node, _) in nodes.iter().filter(|(_, has)| !has.served.contains(name)) {
-                judgement.violation(format_args!("not served: {name} by {node}"));
+                judgement.report_violation(format_args!("not served: {name} by {node}"));
             }
         }
         judgement.counts.insert("acknowledged uploads", uploads.len() as u64);

@@ -30,25 +30,25 @@ use serde::Serialize;
 use crate::history::Event;
 
 /// The maximum number of violations that are listed. Further ones are only counted.
-pub const VIOLATIONS_TOLD_MAX: usize = 100;
+pub const VIOLATIONS_LISTED_MAX: usize = 100;
 
 /// The result of running a checker on a history.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct Judgement {
+pub struct Findings {
     /// The number of checked items by kind, such as "acknowledged sends" or "reads". Zeros show that there was nothing
     /// to check.
     pub counts: BTreeMap<&'static str, u64>,
-    /// Descriptions of the first [`VIOLATIONS_TOLD_MAX`] violations, each naming the events involved.
+    /// Descriptions of the first [`VIOLATIONS_LISTED_MAX`] violations, each naming the events involved.
     pub violations: Vec<String>,
     /// The total number of violations, including those not listed.
     pub violations_total: u64,
 }
 
-impl Judgement {
+impl Findings {
     /// Counts a violation, and lists it unless the list is full.
-    pub fn violation(&mut self, what: impl fmt::Display) {
+    pub fn report_violation(&mut self, what: impl fmt::Display) {
         self.violations_total += 1;
-        if self.violations.len() < VIOLATIONS_TOLD_MAX {
+        if self.violations.len() < VIOLATIONS_LISTED_MAX {
             self.violations.push(what.to_string());
         }
     }
@@ -59,16 +59,16 @@ pub trait Checker: Send + Sync {
     fn name(&self) -> &'static str;
 
     /// Returns a one-line description of what the checker verifies.
-    fn about(&self) -> &'static str;
+    fn description(&self) -> &'static str;
 
     /// Returns the counts that must be nonzero in a run meant to exercise this checker. If the list is empty, any
     /// nonzero count is enough.
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &[]
     }
 
     /// Checks the history. Fails if it cannot be checked, in which case the run is inconclusive and does not pass.
-    fn check(&self, events: &[Event]) -> Result<Judgement>;
+    fn check(&self, events: &[Event]) -> Result<Findings>;
 }
 
 /// One checker's result, together with its name and description.
@@ -80,7 +80,7 @@ pub struct Verdict {
     #[serde(skip)]
     pub needs: &'static [&'static str],
     #[serde(flatten)]
-    pub judgement: Judgement,
+    pub judgement: Findings,
     pub took_ms: u64,
     /// The reason why the history could not be checked, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -92,12 +92,12 @@ impl Verdict {
         let begun = Instant::now();
         let (judgement, error) = match checker.check(events) {
             Ok(judgement) => (judgement, None),
-            Err(error) => (Judgement::default(), Some(format!("{error:#}"))),
+            Err(error) => (Findings::default(), Some(format!("{error:#}"))),
         };
         Self {
             checker: checker.name(),
-            about: checker.about(),
-            needs: checker.needs(),
+            about: checker.description(),
+            needs: checker.required_counts(),
             judgement,
             took_ms: begun.elapsed().as_millis() as u64,
             error,
@@ -105,14 +105,14 @@ impl Verdict {
     }
 
     /// Returns the sum of all counts.
-    pub fn judged(&self) -> u64 {
+    pub fn checked_total(&self) -> u64 {
         self.judgement.counts.values().sum()
     }
 
     /// Returns the name and value of each count that must be nonzero.
-    pub fn needed(&self) -> Vec<(&'static str, u64)> {
+    pub fn required_counts(&self) -> Vec<(&'static str, u64)> {
         if self.needs.is_empty() {
-            return vec![("things", self.judged())];
+            return vec![("things", self.checked_total())];
         }
         let count = |what: &&'static str| (*what, self.judgement.counts.get(what).copied().unwrap_or_default());
         self.needs.iter().map(count).collect()
@@ -124,13 +124,13 @@ impl fmt::Display for Verdict {
         if let Some(error) = &self.error {
             return write!(f, "{}: cannot be judged: {error}", self.checker);
         }
-        let Judgement {
+        let Findings {
             counts,
             violations,
             violations_total,
         } = &self.judgement;
         let counts: Vec<String> = counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
-        let found = match (*violations_total, self.judged()) {
+        let found = match (*violations_total, self.checked_total()) {
             (0, 0) => "there was nothing to judge".to_owned(),
             (0, _) => format!("no violation in {}", counts.join(", ")),
             (found, _) => format!("{found} violations in {}", counts.join(", ")),
@@ -185,11 +185,17 @@ mod tests {
     fn required_counts_are_zero_for_an_empty_history() {
         for checker in all() {
             let verdict = Verdict::of(checker.as_ref(), &[]);
-            assert!(!checker.needs().is_empty(), "{}", checker.name());
-            assert!(verdict.needed().iter().all(|(_, count)| *count == 0), "{verdict}");
+            assert!(!checker.required_counts().is_empty(), "{}", checker.name());
+            assert!(
+                verdict.required_counts().iter().all(|(_, count)| *count == 0),
+                "{verdict}"
+            );
             // Some checkers return no counts if the history has none of their operations.
             let counts = verdict.judgement.counts;
-            let unknown = checker.needs().iter().find(|what| !counts.contains_key(**what));
+            let unknown = checker
+                .required_counts()
+                .iter()
+                .find(|what| !counts.contains_key(**what));
             assert!(
                 counts.is_empty() || unknown.is_none(),
                 "{}: {unknown:?}",

@@ -14,7 +14,7 @@ pub type Page<'a> = Vec<(u64, &'a str)>;
 /// One client operation: the events recorded before the request and after the response.
 #[derive(Debug, Clone, Copy)]
 pub struct Operation<'a> {
-    pub begun: &'a Event,
+    pub start: &'a Event,
     /// `None` if no end was recorded. The operation may still have taken effect.
     pub end: Option<&'a Event>,
 }
@@ -48,11 +48,11 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
             (Process::Fault(_), _) => {}
             (process, Kind::Invoke) => {
                 if let Some(before) = open.insert(process, all.len()) {
-                    let before = all[before].begun.index;
+                    let before = all[before].start.index;
                     bail!("event {}: {process:?} begins while {before} is open", event.index);
                 }
                 all.push(Operation {
-                    begun: event,
+                    start: event,
                     end: None,
                 });
             }
@@ -62,7 +62,7 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
                     .with_context(|| format!("event {} ends an operation that never began", event.index))?;
                 let operation = &mut all[place];
                 ensure!(
-                    operation.begun.f == event.f && operation.begun.key == event.key,
+                    operation.start.f == event.f && operation.start.key == event.key,
                     "event {} does not match its process's open operation",
                     event.index
                 );
@@ -92,7 +92,7 @@ pub struct Send<'a> {
 pub struct Batch {
     pub index: u64,
     /// The indexes of the batch's messages in [`Room::sends`].
-    pub places: std::ops::Range<usize>,
+    pub indexes: std::ops::Range<usize>,
 }
 
 /// One successful linearizable read.
@@ -110,11 +110,11 @@ pub struct Read<'a> {
 #[derive(Debug, Clone)]
 pub struct Drain<'a> {
     pub node: u64,
-    pub has: Has<'a>,
+    pub has: RoomContents<'a>,
 }
 
 #[derive(Debug, Clone)]
-pub enum Has<'a> {
+pub enum RoomContents<'a> {
     Page(Page<'a>),
     /// The same contents as on another node, whose page is in the history.
     SameAs {
@@ -136,15 +136,15 @@ pub struct Room<'a> {
 /// rooms.
 pub fn by_room(events: &[Event]) -> Result<BTreeMap<&str, Room<'_>>> {
     let all = operations(events)?;
-    let is_room = |operation: &&Operation| matches!(operation.begun.f.as_str(), SEND | BATCH | DRAIN);
+    let is_room = |operation: &&Operation| matches!(operation.start.f.as_str(), SEND | BATCH | DRAIN);
     let names: HashSet<&str> = all
         .iter()
         .filter(is_room)
-        .filter_map(|operation| operation.begun.key.as_deref())
+        .filter_map(|operation| operation.start.key.as_deref())
         .collect();
     let mut rooms: HashMap<&str, Room> = HashMap::new();
     for operation in &all {
-        let begun = operation.begun;
+        let begun = operation.start;
         if !matches!(begun.f.as_str(), SEND | BATCH | DRAIN | READ) {
             continue;
         }
@@ -161,7 +161,7 @@ pub fn by_room(events: &[Event]) -> Result<BTreeMap<&str, Room<'_>>> {
 
 fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
     let outcome = operation.outcome();
-    let begun = operation.begun;
+    let begun = operation.start;
     let answered = operation.end.filter(|_| outcome == Outcome::Done);
     let (index, invoke_ns) = (begun.index, begun.time_ns);
     let send = |text, seq| Send {
@@ -202,7 +202,7 @@ fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
             }
             room.batches.push(Batch {
                 index,
-                places: first..room.sends.len(),
+                indexes: first..room.sends.len(),
             });
         }
         (READ, Some(end)) => {
@@ -218,8 +218,8 @@ fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
         (DRAIN, Some(end)) => {
             let node = end.node.context("a drain without its node")?;
             let has = match end.value.as_ref().and_then(Value::as_object) {
-                None => Has::Page(page(end)?),
-                Some(same) => Has::SameAs {
+                None => RoomContents::Page(page(end)?),
+                Some(same) => RoomContents::SameAs {
                     node: same
                         .get("same_as")
                         .and_then(Value::as_u64)

@@ -12,22 +12,22 @@ use crate::history::{Event, Kind, Process};
 /// One operation: its start event, and its end event if there is one.
 #[derive(Debug, Clone, Copy)]
 pub struct Pair<'a> {
-    pub begun: &'a Event,
+    pub start: &'a Event,
     pub end: Option<&'a Event>,
 }
 
 impl<'a> Pair<'a> {
     /// Returns the index of the start event, which identifies the operation in reports.
     pub fn index(&self) -> u64 {
-        self.begun.index
+        self.start.index
     }
 
     pub fn f(&self) -> &'a str {
-        &self.begun.f
+        &self.start.f
     }
 
     pub fn invoke_ns(&self) -> u64 {
-        self.begun.time_ns
+        self.start.time_ns
     }
 
     /// Returns the time of the end event, whatever the outcome, or `u64::MAX` if there is none.
@@ -44,27 +44,27 @@ impl<'a> Pair<'a> {
     }
 
     pub fn key(&self) -> Result<&'a str> {
-        let key = self.begun.key.as_deref();
-        key.with_context(|| format!("event {} names no key", self.begun.index))
+        let key = self.start.key.as_deref();
+        key.with_context(|| format!("event {} names no key", self.start.index))
     }
 
     /// Deserializes the `value` of the start event.
-    pub fn asked<T: DeserializeOwned>(&self) -> Result<T> {
-        value(self.begun)
+    pub fn request_value<T: DeserializeOwned>(&self) -> Result<T> {
+        value(self.start)
     }
 
     /// Deserializes the `value` of the end event.
     pub fn answered<T: DeserializeOwned>(&self) -> Result<T> {
         let end = self
             .end
-            .with_context(|| format!("event {} has no end", self.begun.index))?;
+            .with_context(|| format!("event {} has no end", self.start.index))?;
         value(end)
     }
 
     /// Returns the rev of the end event.
     pub fn rev(&self) -> Result<u64> {
         let rev = self.end.and_then(|end| end.rev);
-        rev.with_context(|| format!("the end of event {} has no rev", self.begun.index))
+        rev.with_context(|| format!("the end of event {} has no rev", self.start.index))
     }
 }
 
@@ -81,7 +81,11 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
     let mut ends: Vec<Pair> = Vec::new();
     let mut before = 0;
     for event in events.iter().filter(is_selected) {
-        ensure!(event.time_ns >= before, "event {}: its time is before that of the previous event", event.index);
+        ensure!(
+            event.time_ns >= before,
+            "event {}: its time is before that of the previous event",
+            event.index
+        );
         before = event.time_ns;
         let process = event.process;
         match (process, event.kind) {
@@ -102,7 +106,8 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
             }
             (_, kind) => {
                 let begun = open.remove(&process);
-                let begun = begun.with_context(|| format!("event {} ends an operation that never began", event.index))?;
+                let begun =
+                    begun.with_context(|| format!("event {} ends an operation that never began", event.index))?;
                 let is_same = begun.f == event.f && begun.key == event.key;
                 ensure!(
                     is_same,
@@ -114,26 +119,29 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
                     retired.insert(process);
                 }
                 ends.push(Pair {
-                    begun,
+                    start: begun,
                     end: Some(event),
                 });
             }
         }
     }
     // Keep operations without an end event, because they may have taken effect.
-    ends.extend(open.into_values().map(|begun| Pair { begun, end: None }));
-    ends.sort_by_key(|pair| pair.begun.index);
+    ends.extend(open.into_values().map(|begun| Pair {
+        start: begun,
+        end: None,
+    }));
+    ends.sort_by_key(|pair| pair.start.index);
     Ok(ends)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::testing::Script;
+    use crate::checker::testing::HistoryBuilder;
 
     #[test]
     fn only_operations_with_the_prefix_are_paired() {
-        let mut script = Script::default();
+        let mut script = HistoryBuilder::default();
         script
             .begin(1, 0, "a.read", "k")
             .begin(2, 1, "b.read", "k")
@@ -148,19 +156,19 @@ mod tests {
 
     #[test]
     fn a_malformed_history_is_an_error() {
-        let mut twice = Script::default();
+        let mut twice = HistoryBuilder::default();
         twice.begin(1, 0, "a.read", "k").begin(1, 1, "a.read", "k");
-        let mut after_unknown = Script::default();
+        let mut after_unknown = HistoryBuilder::default();
         after_unknown
             .begin(1, 0, "a.write", "k")
             .end(1, 1, Kind::Info)
             .begin(1, 2, "a.read", "k");
-        let mut back = Script::default();
+        let mut back = HistoryBuilder::default();
         back.begin(1, 5, "a.write", "k").end(1, 1, Kind::Ok);
         for script in [twice, after_unknown, back] {
             assert!(pairs(&script.events(), &["a."]).is_err());
         }
-        let mut no_beginning = Script::default();
+        let mut no_beginning = HistoryBuilder::default();
         no_beginning.begin(1, 0, "a.write", "k").end(1, 1, Kind::Ok);
         assert!(pairs(&no_beginning.events()[1..], &["a."]).is_err());
     }

@@ -12,8 +12,8 @@ use std::fmt;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::operation::{self, Drain, Has, Outcome, Page, Room, by_room};
-use super::{Checker, Judgement};
+use super::operation::{self, Drain, Outcome, Page, Room, RoomContents, by_room};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 /// The checker for `append`, `sends`, `batches` and any other workload that sends messages and finally reads whole
@@ -26,23 +26,23 @@ impl Checker for Rooms {
         "rooms"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "no message is lost, duplicated, invented or moved; batches are atomic, reads linearizable, all nodes equal"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["acknowledged messages"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let mut rooms = 0;
-        let mut sum = Verdict::default();
+        let mut sum = RoomVerdict::default();
         for (name, verdict) in check(events)? {
             rooms += 1;
             sum.add(&verdict);
             for violation in &verdict.violations {
-                judgement.violation(format_args!("room {name}: {violation}"));
+                judgement.report_violation(format_args!("room {name}: {violation}"));
             }
         }
         judgement.counts = BTreeMap::from([
@@ -86,7 +86,7 @@ pub enum Violation {
     /// Only part of a batch is in the room, or its messages are not consecutive.
     Torn { index: u64, seqs: Vec<Option<u64>> },
     /// A read saw only part of a batch.
-    SawPart { index: u64, batch: u64, last_seq: u64 },
+    ReadPartialBatch { index: u64, batch: u64, last_seq: u64 },
     /// The order of seqs contradicts real time, for example because a read missed an earlier acknowledged send.
     NotLinearizable { index: u64, before: u64 },
 }
@@ -115,7 +115,7 @@ impl fmt::Display for Violation {
                     .map(|seq| seq.map_or("none".to_owned(), |seq| seq.to_string()));
                 write!(f, "{}", shown.collect::<Vec<_>>().join(" "))
             }
-            Self::SawPart { index, batch, last_seq } => write!(
+            Self::ReadPartialBatch { index, batch, last_seq } => write!(
                 f,
                 "torn: a read (event {index}) saw seq {last_seq} as the last, which is within a batch (event {batch})"
             ),
@@ -151,7 +151,7 @@ impl fmt::Display for Violation {
 
 /// The result for one room: its violations, and counts of what was checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Verdict {
+pub struct RoomVerdict {
     pub violations: Vec<Violation>,
     pub acknowledged: usize,
     pub refused: usize,
@@ -164,7 +164,7 @@ pub struct Verdict {
     pub compared: usize,
 }
 
-impl Verdict {
+impl RoomVerdict {
     /// Adds the counts of another room.
     pub fn add(&mut self, other: &Self) {
         self.acknowledged += other.acknowledged;
@@ -177,7 +177,7 @@ impl Verdict {
     }
 }
 
-impl fmt::Display for Verdict {
+impl fmt::Display for RoomVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             violations,
@@ -203,7 +203,7 @@ impl fmt::Display for Verdict {
 
 /// Checks every room of the history. Fails if the history cannot be checked: it is malformed, a text was sent twice, or
 /// a room's final contents were never read.
-pub fn check(events: &[Event]) -> Result<BTreeMap<String, Verdict>> {
+pub fn check(events: &[Event]) -> Result<BTreeMap<String, RoomVerdict>> {
     let rooms = by_room(events)?;
     rooms
         .into_iter()
@@ -211,7 +211,7 @@ pub fn check(events: &[Event]) -> Result<BTreeMap<String, Verdict>> {
         .collect()
 }
 
-fn check_room(name: &str, room: &Room) -> Result<Verdict> {
+fn check_room(name: &str, room: &Room) -> Result<RoomVerdict> {
     let mut texts = HashSet::with_capacity(room.sends.len());
     for send in &room.sends {
         ensure!(
@@ -246,7 +246,7 @@ fn check_room(name: &str, room: &Room) -> Result<Verdict> {
         .sends
         .iter()
         .filter(|s| s.outcome == Outcome::Unknown && at.contains_key(s.text));
-    Ok(Verdict {
+    Ok(RoomVerdict {
         violations,
         acknowledged: count(Outcome::Done),
         refused: count(Outcome::Refused),
@@ -264,8 +264,8 @@ fn pages_of<'r, 'a>(drains: &'r [Drain<'a>]) -> Result<Vec<(u64, &'r Page<'a>)>>
     let mut pages: Vec<(u64, &Page)> = Vec::new();
     for drain in drains {
         match &drain.has {
-            Has::Page(page) => pages.push((drain.node, page)),
-            Has::SameAs { node, hash } => {
+            RoomContents::Page(page) => pages.push((drain.node, page)),
+            RoomContents::SameAs { node, hash } => {
                 let named = pages.iter().find(|(of, _)| of == node);
                 let (_, page) = named.with_context(|| format!("node {node} was not drained before {}", drain.node))?;
                 let has = operation::hash_of(page.iter().copied());
@@ -382,7 +382,7 @@ fn torn(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     // The first seq, last seq and event index of each intact batch.
     let mut whole: Vec<(u64, u64, u64)> = Vec::new();
     for batch in &room.batches {
-        let sends = &room.sends[batch.places.clone()];
+        let sends = &room.sends[batch.indexes.clone()];
         let seqs: Vec<Option<u64>> = sends.iter().map(|send| at.get(send.text).copied()).collect();
         let index = batch.index;
         match (seqs.first().copied().flatten(), seqs.last().copied().flatten()) {
@@ -400,7 +400,7 @@ fn torn(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
         if let Some((_, last, batch)) = after.checked_sub(1).map(|place| whole[place])
             && read.last_seq < last
         {
-            found.push(Violation::SawPart {
+            found.push(Violation::ReadPartialBatch {
                 index: read.index,
                 batch,
                 last_seq: read.last_seq,

@@ -7,11 +7,11 @@ use crate::history::{Event, Kind, Process};
 
 /// A history under construction. Events are kept in the order in which they are added.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Script {
+pub(crate) struct HistoryBuilder {
     events: Vec<Event>,
 }
 
-impl Script {
+impl HistoryBuilder {
     pub(crate) fn begin(&mut self, process: u64, time_ns: u64, f: &str, key: &str) -> &mut Self {
         self.events.push(Event {
             index: self.events.len() as u64,
@@ -86,7 +86,7 @@ impl Script {
     }
 
     /// Runs the checker and returns the kind of each violation: the text before the colon.
-    pub(crate) fn found_by(&self, checker: &dyn Checker) -> Vec<String> {
+    pub(crate) fn violation_kinds(&self, checker: &dyn Checker) -> Vec<String> {
         let judgement = checker.check(&self.events).expect("the history is well-formed");
         let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
         judgement.violations.iter().map(kind).collect()

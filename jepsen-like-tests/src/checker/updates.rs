@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::operation::Outcome;
 use super::pairs::pairs;
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const ADD: &str = "counter.add";
@@ -55,15 +55,15 @@ impl Checker for Updates {
         "updates"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a counter updated under a lock loses no addition (a control run without fencing must lose some)"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["acknowledged additions"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
+    fn check(&self, events: &[Event]) -> Result<Findings> {
         let mut counters: BTreeMap<&str, Counter> = BTreeMap::new();
         for pair in pairs(events, &[PREFIX])? {
             let counter = counters.entry(pair.key()?).or_default();
@@ -79,7 +79,7 @@ impl Checker for Updates {
                 (other, _) => bail!("event {}: unknown operation {other}", pair.index()),
             }
         }
-        let mut judgement = Judgement::default();
+        let mut judgement = Findings::default();
         for (name, counter) in &counters {
             check_counter(name, counter, &mut judgement)?;
         }
@@ -103,12 +103,12 @@ impl Counter {
     }
 }
 
-fn check_counter(name: &str, counter: &Counter, judgement: &mut Judgement) -> Result<()> {
+fn check_counter(name: &str, counter: &Counter, judgement: &mut Findings) -> Result<()> {
     let Counter {
         acknowledged, unknown, ..
     } = counter;
     for (from, events) in counter.by_from.iter().filter(|(_, events)| events.len() > 1) {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "lost update: the events {events:?} all set {name} from {from} to {}",
             from + 1
         ));
@@ -117,12 +117,12 @@ fn check_counter(name: &str, counter: &Counter, judgement: &mut Judgement) -> Re
     let end = counter.end.unwrap_or_default();
     // Allow for the lost updates that were reported above.
     if end + counter.lost() < *acknowledged {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "counted too little: {name} ends at {end}, and {acknowledged} additions were acknowledged"
         ));
     }
     if end > acknowledged + unknown {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "counted too much: {name} ends at {end}, after {acknowledged} acknowledged and {unknown} unknown additions"
         ));
     }
@@ -134,13 +134,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::checker::testing::Script;
+    use crate::checker::testing::HistoryBuilder;
     use crate::history::Kind;
 
     /// Returns a history with one acknowledged addition for each value in `froms`, one of unknown outcome, one that
     /// failed, and the final value `end`.
     fn script(froms: &[u64], end: Option<u64>) -> Vec<Event> {
-        let mut script = Script::default();
+        let mut script = HistoryBuilder::default();
         let addition = json!(Addition {
             lock: "l".to_owned(),
             token: 1,

@@ -42,7 +42,7 @@ impl Block {
     }
 
     /// Returns the address of an isolated cluster's clients.
-    pub(super) fn outside(&self) -> IpAddr {
+    pub(super) fn clients_ip(&self) -> IpAddr {
         IpAddr::from(Ipv4Addr::from(self.first + self.size))
     }
 
@@ -52,7 +52,7 @@ impl Block {
     }
 
     /// Takes the next block on which nodes 1 to `nodes` can listen.
-    pub(super) fn take(nodes: u64) -> Result<Self> {
+    pub(super) fn allocate(nodes: u64) -> Result<Self> {
         static TAKEN: AtomicU32 = AtomicU32::new(0);
         let own = std::process::id().wrapping_mul(BLOCKS_PER_PROCESS);
         for _ in 0..TRIES {
@@ -77,7 +77,7 @@ impl Block {
     }
 
     /// Returns the address of the node's proxy, to which its peers connect if links are breakable.
-    pub(super) fn front(&self, to: u64) -> SocketAddr {
+    pub(super) fn proxy(&self, to: u64) -> SocketAddr {
         self.at(to, LINK_PORT)
     }
 
@@ -105,8 +105,8 @@ mod tests {
 
     #[test]
     fn two_clusters_share_no_address() {
-        let one = Block::take(5).expect("a block is free");
-        let two = Block::take(5).expect("another block is free");
+        let one = Block::allocate(5).expect("a block is free");
+        let two = Block::allocate(5).expect("another block is free");
         for i in 1..=5 {
             for j in 1..=5 {
                 assert_ne!(one.client(i).ip(), two.client(j).ip());
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_block_in_use_is_not_free() {
-        let block = Block::take(3).expect("a block is free");
+        let block = Block::allocate(3).expect("a block is free");
         assert!(block.is_free(2));
         let _listening = TcpListener::bind(block.peer(2)).expect("the address is free");
         assert!(!block.is_free(2));

@@ -33,7 +33,7 @@ impl Certificates {
     }
 
     /// Returns the path of the CA certificate that clients must trust.
-    pub(super) fn authority(&self) -> PathBuf {
+    pub(super) fn ca_file(&self) -> PathBuf {
         self.dir.join("ca.crt")
     }
 

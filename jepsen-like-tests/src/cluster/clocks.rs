@@ -8,7 +8,7 @@ const LIBRARIES: [&str; 2] = [
     "/usr/lib/aarch64-linux-gnu/faketime/libfaketimeMT.so.1",
 ];
 /// Environment variables that keep libfaketime away from the monotonic clock, as two of its versions spell them.
-pub(super) const ONLY_THE_WALL_CLOCK: [&str; 3] = [
+pub(super) const WALL_CLOCK_ONLY_ENV: [&str; 3] = [
     "DONT_FAKE_MONOTONIC=1",
     "FAKETIME_DONT_FAKE_MONOTONIC=1",
     // Only versions newer than Debian 12's support this. For older ones, see `clean_up_after`.
@@ -31,13 +31,13 @@ pub(super) fn library() -> Option<&'static str> {
 
 /// The settings for starting a process with an offset wall clock.
 #[derive(Debug, Clone)]
-pub struct WrongClock {
+pub struct SkewedClock {
     library: &'static str,
     /// The offset in libfaketime's syntax, for example `+3600` or `-2h`.
     offset: String,
 }
 
-impl WrongClock {
+impl SkewedClock {
     /// Returns `None` if libfaketime is not installed. The test should then print a notice and skip.
     pub fn off_by(offset: &str) -> Option<Self> {
         Some(Self {
@@ -53,7 +53,7 @@ impl WrongClock {
             format!("LD_PRELOAD={}", self.library),
             format!("FAKETIME={}", self.offset),
         ];
-        words.extend(ONLY_THE_WALL_CLOCK.map(str::to_owned));
+        words.extend(WALL_CLOCK_ONLY_ENV.map(str::to_owned));
         words
     }
 }

@@ -10,20 +10,20 @@ impl Cluster {
     /// Copies a stopped node's data directory into the cluster's folder, and returns the path of the copy.
     pub fn copy_data(&self, id: u64) -> Result<PathBuf> {
         let node = self.node(id);
-        ensure!(!node.process.runs(), "node {id} still runs");
+        ensure!(!node.process.is_running(), "node {id} still runs");
         let copy = tempfile::tempdir_in(self.folder())?.keep();
         copy_folder(&node.data, &copy)?;
         Ok(copy)
     }
 
     /// Replaces a stopped node's data directory with a copy.
-    pub fn put_back(&self, id: u64, copy: &Path) -> Result<()> {
+    pub fn restore_data(&self, id: u64, copy: &Path) -> Result<()> {
         self.wipe(id)?;
         copy_folder(copy, self.node(id).data())
     }
 
     /// Returns the last log index that `peer` has confirmed, according to the `PEERS` file of node `id`.
-    pub fn stored_about(&self, id: u64, peer: u64) -> Option<u64> {
+    pub fn confirmed_index(&self, id: u64, peer: u64) -> Option<u64> {
         let value = |id, file: &str, name: &str| {
             let text = std::fs::read_to_string(self.find(id)?.data.join(file)).ok()?;
             text.lines().find_map(|line| line.strip_prefix(name)).map(str::to_owned)

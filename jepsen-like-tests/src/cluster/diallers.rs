@@ -20,12 +20,12 @@ pub(super) struct Diallers {
 }
 
 impl Diallers {
-    pub(super) fn enter(&self, id: u64, pid: u32) {
+    pub(super) fn register(&self, id: u64, pid: u32) {
         self.pids.lock().expect("no holder of this lock panics").insert(id, pid);
     }
 
     /// Returns the node that opened an accepted connection. `far` is its remote address and `near` its local address.
-    pub(super) async fn who(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
+    pub(super) async fn node_of_connection(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
         let diallers = self.clone();
         let found = tokio::task::spawn_blocking(move || {
             let end = Instant::now() + LOOKUP_TIMEOUT;
@@ -92,9 +92,18 @@ mod tests {
         let _dialler = tokio::net::TcpStream::connect(near).await.expect("it listens");
         let (_accepted, far) = listener.accept().await.expect("somebody connects");
         let diallers = Diallers::default();
-        assert!(diallers.who(far, near).await.is_err(), "nobody is known yet");
-        diallers.enter(2, 1);
-        diallers.enter(7, std::process::id());
-        assert_eq!(diallers.who(far, near).await.expect("it is this process"), 7);
+        assert!(
+            diallers.node_of_connection(far, near).await.is_err(),
+            "nobody is known yet"
+        );
+        diallers.register(2, 1);
+        diallers.register(7, std::process::id());
+        assert_eq!(
+            diallers
+                .node_of_connection(far, near)
+                .await
+                .expect("it is this process"),
+            7
+        );
     }
 }

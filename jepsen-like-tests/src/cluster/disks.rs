@@ -12,7 +12,7 @@ use std::process::{Child, Stdio};
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
-use super::process::{spawn, tied_to_this_process};
+use super::process::{killed_with_parent, spawn};
 
 /// The keeper's script. It mounts the disks, prints `mounted`, and sleeps to keep the namespace alive. Its arguments
 /// are the size and then the folders.
@@ -37,7 +37,7 @@ impl SmallDisks {
     pub fn mount(disks: u64, bytes: u64) -> Result<Self> {
         let folder = tempfile::Builder::new().prefix("quorate-disks-").tempdir()?;
         let as_root = std::fs::metadata("/proc/self")?.uid() == 0;
-        let mut command = tied_to_this_process(OsStr::new("unshare"));
+        let mut command = killed_with_parent(OsStr::new("unshare"));
         if !as_root {
             // An unprivileged user may mount a tmpfs inside a new user namespace, if the kernel allows it.
             command.args(["--user", "--map-root-user"]);

@@ -8,9 +8,9 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 
-use super::levers::{Syncs, has_failing_syncs};
+use super::levers::{SyncCall, has_failing_syncs};
 use super::loop_disk::LoopDisk;
-use super::namespaces::{Namespaces, Refused};
+use super::namespaces::{DropRule, Namespaces};
 use super::{Cluster, KILL_TIMEOUT, Node, clocks};
 use crate::http::Call;
 
@@ -50,7 +50,7 @@ impl Cluster {
     }
 
     /// Sets how the name server responds to all nodes from now on.
-    pub fn set_name_server(&self, server: super::NameServer) -> Result<()> {
+    pub fn set_name_server(&self, server: super::NameServerState) -> Result<()> {
         self.names.as_ref().context("the nodes have no names")?.set(server)
     }
 
@@ -68,33 +68,33 @@ impl Cluster {
     }
 
     fn with_disk<T>(&self, id: u64, work: impl FnOnce(&LoopDisk) -> Result<T>) -> Result<T> {
-        let node = self.known(id);
+        let node = self.current_or_former(id);
         let disk = node.disk.as_ref().context("the nodes have no disks of their own")?;
         work(disk).with_context(|| format!("the disk of node {id}"))
     }
 
-    /// Blocks all traffic from node `from` to node `to`. Each call is undone by one call of [`Cluster::mend_link`].
+    /// Blocks all traffic from node `from` to node `to`. Each call is undone by one call of [`Cluster::repair_link`].
     pub fn cut_link(&self, from: u64, to: u64) -> Result<()> {
         match &self.namespaces {
             Some(namespaces) => {
-                let source = self.block.peer(self.known(from).slot).ip();
-                namespaces.refuse(self.known(to).slot, &Refused::From(source))
+                let source = self.block.peer(self.current_or_former(from).slot).ip();
+                namespaces.add_drop_rule(self.current_or_former(to).slot, &DropRule::From(source))
             }
             None => {
-                self.network().hold(from, to);
+                self.network().add_cut(from, to);
                 Ok(())
             }
         }
     }
 
-    pub fn mend_link(&self, from: u64, to: u64) -> Result<()> {
+    pub fn repair_link(&self, from: u64, to: u64) -> Result<()> {
         match &self.namespaces {
             Some(namespaces) => {
-                let source = self.block.peer(self.known(from).slot).ip();
-                namespaces.accept(self.known(to).slot, &Refused::From(source))
+                let source = self.block.peer(self.current_or_former(from).slot).ip();
+                namespaces.remove_drop_rule(self.current_or_former(to).slot, &DropRule::From(source))
             }
             None => {
-                self.network().release(from, to);
+                self.network().remove_cut(from, to);
                 Ok(())
             }
         }
@@ -103,30 +103,38 @@ impl Cluster {
     /// Blocks traffic from clients to the node. Its peers still reach it.
     pub fn cut_clients(&self, id: u64) -> Result<()> {
         let namespaces = self.namespaces()?;
-        namespaces.refuse(self.known(id).slot, &Refused::From(namespaces.outside()))
+        namespaces.add_drop_rule(
+            self.current_or_former(id).slot,
+            &DropRule::From(namespaces.client_address()),
+        )
     }
 
-    pub fn mend_clients(&self, id: u64) -> Result<()> {
+    pub fn reconnect_clients(&self, id: u64) -> Result<()> {
         let namespaces = self.namespaces()?;
-        namespaces.accept(self.known(id).slot, &Refused::From(namespaces.outside()))
+        namespaces.remove_drop_rule(
+            self.current_or_former(id).slot,
+            &DropRule::From(namespaces.client_address()),
+        )
     }
 
     /// Drops this fraction of the packets to the node, at random.
     pub fn lose_packets(&self, id: u64, share: f64) -> Result<()> {
-        self.namespaces()?.refuse(self.known(id).slot, &Refused::Share(share))
+        self.namespaces()?
+            .add_drop_rule(self.current_or_former(id).slot, &DropRule::Fraction(share))
     }
 
-    pub fn keep_packets(&self, id: u64, share: f64) -> Result<()> {
-        self.namespaces()?.accept(self.known(id).slot, &Refused::Share(share))
+    pub fn stop_packet_loss(&self, id: u64, share: f64) -> Result<()> {
+        self.namespaces()?
+            .remove_drop_rule(self.current_or_former(id).slot, &DropRule::Fraction(share))
     }
 
     /// Removes all cuts, packet loss, delays and corruption.
-    pub fn mend_network(&self) -> Result<()> {
+    pub fn repair_network(&self) -> Result<()> {
         if let Some(network) = &self.network {
             network.heal();
-            network.clear_up();
+            network.reset_link_quality();
         }
-        self.namespaces.as_ref().map_or(Ok(()), Namespaces::accept_all)
+        self.namespaces.as_ref().map_or(Ok(()), Namespaces::clear_drop_rules)
     }
 
     /// Simulates a simultaneous power loss: shuts down the nodes' disks, then kills their processes. Only synced data
@@ -135,7 +143,7 @@ impl Cluster {
         for id in ids {
             self.with_disk(*id, LoopDisk::shut_down)?;
         }
-        self.end(ids).await?;
+        self.kill_running(ids).await?;
         self.restore_disks(ids).await
     }
 
@@ -147,8 +155,8 @@ impl Cluster {
     /// Waits until the nodes have exited, then remounts their disks with the contents they had when they broke.
     pub async fn restore_disks(&self, ids: &[u64]) -> Result<()> {
         for id in ids {
-            self.node(*id).process.wait_end(KILL_TIMEOUT).await?;
-            self.with_disk(*id, LoopDisk::mount_again)?;
+            self.node(*id).process.wait_exit(KILL_TIMEOUT).await?;
+            self.with_disk(*id, LoopDisk::remount)?;
         }
         Ok(())
     }
@@ -168,23 +176,23 @@ impl Cluster {
     }
 
     /// Undoes [`Cluster::fill_disk`].
-    pub fn make_room(&self, id: u64) -> Result<()> {
+    pub fn free_disk_space(&self, id: u64) -> Result<()> {
         self.with_disk(id, |disk| {
-            disk.make_room();
+            disk.free_space();
             Ok(())
         })
     }
 
     /// Frees the disk of a node that has left the cluster. Does nothing if the node has no disk of its own.
     pub(crate) fn discard_disk(&self, id: u64) {
-        if let Some(disk) = &self.known(id).disk {
+        if let Some(disk) = &self.current_or_former(id).disk {
             disk.discard();
         }
     }
 
     /// Sets the node's wall clock to `offset_s` seconds from the real time.
     pub fn set_clock(&self, id: u64, offset_s: i64) -> Result<()> {
-        let node = self.known(id);
+        let node = self.current_or_former(id);
         node.levers
             .as_ref()
             .context("the node has no movable clock")?
@@ -192,7 +200,7 @@ impl Cluster {
     }
 
     /// Makes this system call fail in the node's process until the process exits.
-    pub fn fail_syncs(&self, id: u64, syncs: Syncs) -> Result<()> {
+    pub fn fail_syncs(&self, id: u64, syncs: SyncCall) -> Result<()> {
         let node = self.node(id);
         let pid = node.process.id().context("the node was never started")?;
         node.levers
@@ -203,36 +211,36 @@ impl Cluster {
 
     /// Asks each node once and returns the leader with the highest term. `None` if no node claims to be leader.
     pub async fn leader_now(&self) -> Option<u64> {
-        let claims = self.claims(&self.ids()).await.ok()?;
+        let claims = self.leader_claims(&self.ids()).await.ok()?;
         let leading = claims.into_iter().filter(|(_, leads, _)| *leads);
         leading.max().map(|(_, _, id)| id)
     }
 
     /// Sends the call to this node. Returns `None` if no response arrives in time.
-    pub(crate) async fn try_send(&self, id: u64, call: Call, within: Duration) -> Option<crate::http::Answer> {
+    pub(crate) async fn try_send(&self, id: u64, call: Call, within: Duration) -> Option<crate::http::Response> {
         let asked = tokio::time::timeout(within, self.send(id, call.timeout(within))).await;
         asked.ok()?.ok()
     }
 
     /// Returns the cluster's current and former nodes.
-    pub(crate) fn all_known(&self) -> Vec<(u64, Arc<Node>)> {
+    pub(crate) fn all_nodes(&self) -> Vec<(u64, Arc<Node>)> {
         self.roster().all()
     }
 
     /// Sends SIGKILL to those of the nodes that are running, then waits until all have exited.
-    pub(crate) async fn end(&self, ids: &[u64]) -> Result<()> {
+    pub(crate) async fn kill_running(&self, ids: &[u64]) -> Result<()> {
         for id in ids {
             // The process may have just exited.
             let _ = self.node(*id).process.signal(Signal::SIGKILL);
         }
         for id in ids {
-            self.node(*id).process.wait_end(KILL_TIMEOUT).await?;
+            self.node(*id).process.wait_exit(KILL_TIMEOUT).await?;
         }
         Ok(())
     }
 
     /// Copies the logs of all current and former nodes to this folder.
-    pub fn keep_logs(&self, folder: &Path) -> Result<()> {
+    pub fn copy_logs(&self, folder: &Path) -> Result<()> {
         std::fs::create_dir_all(folder)?;
         for entry in std::fs::read_dir(self.folder.path())? {
             let path = entry?.path();

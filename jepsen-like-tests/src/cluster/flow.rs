@@ -22,7 +22,7 @@ const CHUNKS_MAX: usize = 64;
 
 /// The delay and corruption applied to a flow. The default is neither.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Weather {
+pub struct Impairment {
     /// The range of a chunk's random delay. Chunks of one connection stay in order, as in TCP, but chunks of different
     /// connections can overtake each other.
     pub delay: Range<Duration>,
@@ -40,7 +40,7 @@ pub(super) struct Flow {
     /// The number of `hold` calls not yet matched by a `release`. The flow reopens when this reaches zero.
     holds: AtomicU64,
     /// The lock is held only briefly.
-    weather: RwLock<Weather>,
+    impairment: RwLock<Impairment>,
 }
 
 impl Flow {
@@ -50,7 +50,7 @@ impl Flow {
             resets: watch::Sender::new(0),
             allowance: AtomicU64::new(u64::MAX),
             holds: AtomicU64::new(0),
-            weather: RwLock::default(),
+            impairment: RwLock::default(),
         })
     }
 
@@ -93,8 +93,8 @@ impl Flow {
         self.resets.send_modify(|count| *count += 1);
     }
 
-    pub(super) fn set_weather(&self, weather: Weather) {
-        *self.weather.write().expect("no holder of this lock panics") = weather;
+    pub(super) fn set_impairment(&self, weather: Impairment) {
+        *self.impairment.write().expect("no holder of this lock panics") = weather;
     }
 
     /// Subtracts forwarded bytes from the allowance, and cuts the flow when it is used up. The default allowance is too
@@ -113,8 +113,8 @@ impl Flow {
 
     /// Applies the configured corruption to a chunk, and returns how long to delay it.
     fn impair(&self, chunk: &mut [u8]) -> Duration {
-        let weather = self.weather.read().expect("no holder of this lock panics");
-        if *weather == Weather::default() {
+        let weather = self.impairment.read().expect("no holder of this lock panics");
+        if *weather == Impairment::default() {
             return Duration::ZERO;
         }
         let mut rng = rand::rng();
@@ -130,7 +130,7 @@ impl Flow {
 }
 
 /// Forwards one connection to `exit` until either end closes it or the link is reset.
-pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forward: &Flow, back: &Flow) {
+pub(super) async fn proxy_connection(mut inbound: TcpStream, exit: SocketAddr, forward: &Flow, back: &Flow) {
     let mut resets = forward.resets.subscribe();
     let connected = tokio::select! {
         outbound = connect(exit, forward, back) => outbound,
@@ -237,7 +237,7 @@ mod tests {
         let [entry, exit] = [&near, &far].map(|listener| listener.local_addr().expect("it listens"));
         let dialler = TcpStream::connect(entry).await.expect("it listens");
         let (inbound, _) = near.accept().await.expect("somebody connects");
-        tokio::spawn(async move { carry(inbound, exit, &forward, &Flow::new()).await });
+        tokio::spawn(async move { proxy_connection(inbound, exit, &forward, &Flow::new()).await });
         let (accepted, _) = far.accept().await.expect("the proxy connects");
         (dialler, accepted)
     }
@@ -247,7 +247,7 @@ mod tests {
         let forward = Flow::new();
         let (mut near, mut far) = proxied(forward.clone()).await;
         let delay = Duration::from_millis(80);
-        forward.set_weather(Weather {
+        forward.set_impairment(Impairment {
             delay: delay..delay,
             corrupt: 1.0,
         });
@@ -257,7 +257,7 @@ mod tests {
         far.read_exact(&mut bytes).await.expect("they arrive");
         assert!(sent.elapsed() >= delay);
         assert_eq!(bytes.iter().map(|byte| byte.count_ones()).sum::<u32>(), 1, "{bytes:?}");
-        forward.set_weather(Weather::default());
+        forward.set_impairment(Impairment::default());
         near.write_all(&[0; 8]).await.expect("the proxy reads");
         far.read_exact(&mut bytes).await.expect("they arrive");
         assert_eq!(bytes, [0; 8]);

@@ -76,7 +76,10 @@ fn permitted() -> Result<()> {
         .stdin(Stdio::null())
         .output()?;
     if !tried.status.success() {
-        bail!("cannot create namespaces: {}", String::from_utf8_lossy(&tried.stderr).trim());
+        bail!(
+            "cannot create namespaces: {}",
+            String::from_utf8_lossy(&tried.stderr).trim()
+        );
     }
     Ok(())
 }
@@ -107,7 +110,7 @@ pub fn inside_test(name: &str) -> Option<Isolation> {
         return None;
     }
     let own = std::env::current_exe().expect("the test executable has a path");
-    let status = super::process::tied_to_this_process(own.as_os_str())
+    let status = super::process::killed_with_parent(own.as_os_str())
         .args([name, "--exact", "--nocapture", "--test-threads=1"])
         .env(WANTED, name)
         .status()

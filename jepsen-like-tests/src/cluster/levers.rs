@@ -17,13 +17,13 @@ const INPUT_OUTPUT_ERROR: &str = "5";
 
 /// The system calls that can be made to fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Syncs {
+pub enum SyncCall {
     Fdatasync,
     Fsync,
     SyncFileRange,
 }
 
-impl Syncs {
+impl SyncCall {
     pub fn name(self) -> &'static str {
         match self {
             Self::Fdatasync => "fdatasync",
@@ -35,10 +35,10 @@ impl Syncs {
 
 /// The controls for one node's preloaded libraries.
 #[derive(Debug)]
-pub(super) struct Levers {
+pub(super) struct Preloads {
     clock: Option<Clock>,
     /// The path prefix of libfiu's control FIFOs. The process id is appended to it.
-    orders: Option<PathBuf>,
+    control_fifo: Option<PathBuf>,
 }
 
 #[derive(Debug)]
@@ -47,7 +47,7 @@ struct Clock {
     file: PathBuf,
 }
 
-impl Levers {
+impl Preloads {
     /// Sets up those libraries that are installed, with the node's control files in `folder`.
     pub(super) fn installed(folder: &Path, id: u64) -> Result<Self> {
         let levers = Self {
@@ -55,7 +55,7 @@ impl Levers {
                 library,
                 file: folder.join(format!("node-{id}.clock")),
             }),
-            orders: has_failing_syncs().then(|| folder.join(format!("node-{id}.syncs"))),
+            control_fifo: has_failing_syncs().then(|| folder.join(format!("node-{id}.syncs"))),
         };
         levers.set_clock(0)?;
         Ok(levers)
@@ -65,7 +65,7 @@ impl Levers {
     pub(super) fn wrapper(&self, other_library: Option<&str>) -> Vec<String> {
         let mut libraries = Vec::from_iter(other_library);
         let mut words = vec!["env".to_owned()];
-        if let Some(orders) = &self.orders {
+        if let Some(orders) = &self.control_fifo {
             libraries.extend(FIU_LIBRARIES);
             words.push(format!("FIU_CTRL_FIFO={}", orders.display()));
         }
@@ -73,7 +73,7 @@ impl Levers {
             libraries.push(clock.library);
             words.push(format!("FAKETIME_TIMESTAMP_FILE={}", clock.file.display()));
             words.push("FAKETIME_NO_CACHE=1".to_owned());
-            words.extend(clocks::ONLY_THE_WALL_CLOCK.map(str::to_owned));
+            words.extend(clocks::WALL_CLOCK_ONLY_ENV.map(str::to_owned));
         }
         words.push(format!("LD_PRELOAD={}", libraries.join(":")));
         words
@@ -91,8 +91,8 @@ impl Levers {
     }
 
     /// Makes this system call fail in the process until the process exits.
-    pub(super) fn fail(&self, pid: u32, syncs: Syncs) -> Result<()> {
-        let orders = self.orders.as_ref().context("libfiu is not installed")?;
+    pub(super) fn fail(&self, pid: u32, syncs: SyncCall) -> Result<()> {
+        let orders = self.control_fifo.as_ref().context("libfiu is not installed")?;
         let order = format!(
             "enable name=posix/io/sync/{},failinfo={INPUT_OUTPUT_ERROR}",
             syncs.name()
@@ -128,9 +128,9 @@ mod tests {
     use super::*;
     use crate::cluster::Process;
 
-    fn shell(script: &str) -> (tempfile::TempDir, Levers, Process) {
+    fn shell(script: &str) -> (tempfile::TempDir, Preloads, Process) {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let levers = Levers::installed(folder.path(), 1).expect("files can be written");
+        let levers = Preloads::installed(folder.path(), 1).expect("files can be written");
         let log = folder.path().join("log");
         let args = vec![
             "-c".into(),
@@ -138,7 +138,7 @@ mod tests {
             "sh".into(),
             folder.path().display().to_string(),
         ];
-        let process = Process::new("/bin/sh".into(), args, log).inside(levers.wrapper(None));
+        let process = Process::new("/bin/sh".into(), args, log).wrapped_in(levers.wrapper(None));
         (folder, levers, process)
     }
 
@@ -157,7 +157,7 @@ mod tests {
         levers.set_clock(-7200).expect("the file can be written");
         std::fs::write(folder.path().join("go"), "").expect("the folder is there");
         process
-            .wait_end(Duration::from_secs(10))
+            .wait_exit(Duration::from_secs(10))
             .await
             .expect("it ends by itself");
         let log = process.log_tail(100);
@@ -179,7 +179,7 @@ mod tests {
         let pid = process.id().expect("it was started");
         let writer = std::fs::File::options();
         crate::wait::eventually("dd accepts the command", Duration::from_secs(10), async || {
-            levers.fail(pid, Syncs::Fdatasync)
+            levers.fail(pid, SyncCall::Fdatasync)
         })
         .await
         .expect("it listens");
@@ -188,7 +188,7 @@ mod tests {
         pipe.write_all(b"text").expect("dd reads it");
         drop(pipe);
         let status = process
-            .wait_end(Duration::from_secs(10))
+            .wait_exit(Duration::from_secs(10))
             .await
             .expect("it ends by itself");
         assert!(!status.success(), "{}", process.log_tail(1000));

@@ -75,19 +75,19 @@ impl LoopDisk {
         &self.mount
     }
 
-    /// Makes every further write and sync fail. Unsynced data will be missing after [`LoopDisk::mount_again`].
+    /// Makes every further write and sync fail. Unsynced data will be missing after [`LoopDisk::remount`].
     pub(crate) fn shut_down(&self) -> Result<()> {
         power::cut(&File::open(&self.mount)?).context("failed to shut the file system down")
     }
 
     /// Remounts the disk, which keeps only the data that reached it. All processes with open files on it must have
     /// exited.
-    pub(crate) fn mount_again(&self) -> Result<()> {
+    pub(crate) fn remount(&self) -> Result<()> {
         self.unmount()?;
         let at = self.mount.to_str().context("the mount point is not valid UTF-8")?;
         run("mount", &["-o", OPTIONS, self.device_path.as_str(), at])?;
         // Delete the filler file again, because an earlier deletion may not have been synced.
-        self.make_room();
+        self.free_space();
         Ok(())
     }
 
@@ -141,8 +141,8 @@ impl LoopDisk {
     }
 
     /// Frees the space that [`LoopDisk::fill`] took, if any. While the disk is shut down this has no effect, and
-    /// [`LoopDisk::mount_again`] frees the space instead.
-    pub(crate) fn make_room(&self) {
+    /// [`LoopDisk::remount`] frees the space instead.
+    pub(crate) fn free_space(&self) {
         let _ = std::fs::remove_file(self.mount.join(FILLER));
     }
 
@@ -205,7 +205,7 @@ mod tests {
         disk.shut_down().expect("ext4 can be shut down");
         appended.sync_all().expect_err("the power is off");
         drop(appended);
-        disk.mount_again().expect("nobody has files open");
+        disk.remount().expect("nobody has files open");
         assert_eq!(fs::read_to_string(&synced).expect("it was synced"), "kept");
         assert!(fs::read_to_string(&unsynced).unwrap_or_default().is_empty());
         write(&unsynced, "it works again", true);
@@ -236,7 +236,7 @@ mod tests {
         let path = disk.mount_point().join("file");
         fs::write(&path, vec![0; 8 << 20]).expect_err("eight megabytes do not fit into four");
         fs::remove_file(&path).expect("the file was created");
-        disk.make_room();
+        disk.free_space();
         fs::write(&path, vec![0; 8 << 20]).expect("there is room again");
     }
 
@@ -249,10 +249,10 @@ mod tests {
         let filler = File::open(disk.fill(4 << 20).expect("there is more free than that")).expect("it is there");
         filler.sync_all().expect("the disk works");
         drop(filler);
-        disk.make_room();
+        disk.free_space();
         // Cut the power before the deletion reaches the disk.
         disk.shut_down().expect("ext4 can be shut down");
-        disk.mount_again().expect("nobody has files open");
+        disk.remount().expect("nobody has files open");
         fs::write(disk.mount_point().join("file"), vec![0; 8 << 20]).expect("there is room again");
     }
 }

@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Cluster, Node};
-use crate::http::{Answer, Call, NoAnswer};
+use crate::http::{Call, NoResponse, Response};
 use crate::wait::eventually;
 
 /// The time-out from the start of a new node until it is a voter. It may have to receive the whole state first.
@@ -20,9 +20,9 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A node that is to be added.
 #[derive(Debug, Clone)]
-pub struct Newcomer {
+pub struct NewNode {
     id: u64,
-    place: Slot,
+    slot: Slot,
     args: Vec<String>,
 }
 
@@ -37,7 +37,7 @@ enum Slot {
     Free(u64),
 }
 
-impl Newcomer {
+impl NewNode {
     pub fn id(&self) -> u64 {
         self.id
     }
@@ -46,14 +46,14 @@ impl Newcomer {
     pub fn new(id: u64) -> Self {
         Self {
             id,
-            place: Slot::Own,
+            slot: Slot::Own,
             args: Vec::new(),
         }
     }
 
     /// Makes the node use the addresses of node `other`, which must be gone.
     pub fn at_addresses_of(mut self, other: u64) -> Self {
-        self.place = Slot::Of(other);
+        self.slot = Slot::Of(other);
         self
     }
 
@@ -67,25 +67,25 @@ impl Newcomer {
 impl Cluster {
     /// Starts a new node with `--join` and waits until it is a voter and ready.
     pub async fn add(&self, id: u64) -> Result<()> {
-        self.start_new(&Newcomer::new(id)).await?;
+        self.start_new(&NewNode::new(id)).await?;
         self.wait_voter(id).await?;
         self.wait_ready(&[id]).await
     }
 
     /// Starts a new node that joins the cluster. Does not wait for it.
-    pub async fn start_new(&self, newcomer: &Newcomer) -> Result<()> {
+    pub async fn start_new(&self, newcomer: &NewNode) -> Result<()> {
         self.prepare_new(newcomer).await?;
         self.restart(newcomer.id)
     }
 
     /// Prepares a new node without starting it, so that its links can be cut first. [`Cluster::restart`] starts it.
-    pub async fn prepare_new(&self, newcomer: &Newcomer) -> Result<()> {
+    pub async fn prepare_new(&self, newcomer: &NewNode) -> Result<()> {
         let via = self.leader().await?;
         self.prepare_joining(newcomer, self.node(via).url()).await
     }
 
     /// Prepares a new node that will join through these client URLs.
-    async fn prepare_joining(&self, newcomer: &Newcomer, urls: String) -> Result<()> {
+    async fn prepare_joining(&self, newcomer: &NewNode, urls: String) -> Result<()> {
         let slot = self.slot_of(newcomer);
         let mut args = vec!["--join".to_owned(), urls];
         self.link(newcomer.id, slot).await?;
@@ -94,17 +94,17 @@ impl Cluster {
         self.make_node(newcomer.id, slot, &args)
     }
 
-    fn slot_of(&self, newcomer: &Newcomer) -> u64 {
-        match newcomer.place {
+    fn slot_of(&self, newcomer: &NewNode) -> u64 {
+        match newcomer.slot {
             Slot::Own => newcomer.id,
-            Slot::Of(other) => self.known(other).slot,
+            Slot::Of(other) => self.current_or_former(other).slot,
             Slot::Free(slot) => slot,
         }
     }
 
     /// Prepares a node with a new id and free addresses. [`Cluster::restart`] starts it. This works even if no node
     /// responds.
-    pub(crate) async fn prepare_another(&self) -> Result<Newcomer> {
+    pub(crate) async fn prepare_another(&self) -> Result<NewNode> {
         let (id, slot) = {
             let roster = self.roster();
             let ids = roster.all().into_iter().map(|(id, _)| id);
@@ -112,16 +112,16 @@ impl Cluster {
             let slot = self.block.free_slot(&taken).context("no free addresses")?;
             (ids.max().unwrap_or_default() + 1, slot)
         };
-        let newcomer = Newcomer {
-            place: Slot::Free(slot),
-            ..Newcomer::new(id)
+        let newcomer = NewNode {
+            slot: Slot::Free(slot),
+            ..NewNode::new(id)
         };
         self.prepare_joining(&newcomer, self.endpoints()).await?;
         Ok(newcomer)
     }
 
     /// Returns the body of a request to add this node.
-    pub fn registration(&self, newcomer: &Newcomer, replaces: Option<u64>) -> Value {
+    pub fn registration(&self, newcomer: &NewNode, replaces: Option<u64>) -> Value {
         let slot = self.slot_of(newcomer);
         let peer = self.peer_address(slot);
         let client = self.block.client(slot);
@@ -138,7 +138,7 @@ impl Cluster {
 
     /// Replaces a dead node: registers the replacement, starts it, and waits until it is a voter and the old node has
     /// left the membership.
-    pub async fn replace(&self, old: u64, newcomer: &Newcomer) -> Result<()> {
+    pub async fn replace(&self, old: u64, newcomer: &NewNode) -> Result<()> {
         let via = self.leader_among(&self.others(old)).await?;
         let asked = Call::post("/v1/cluster/nodes", &self.registration(newcomer, Some(old)));
         self.expect(via, asked, 202).await?;
@@ -166,7 +166,7 @@ impl Cluster {
                 };
                 let members = answer.json().map_err(|error| format!("{error:#}"))?;
                 match node_of(&members, id) {
-                    Some(node) if node["role"] == "voter" && !is_under_way(&members, id) => return Ok(()),
+                    Some(node) if node["role"] == "voter" && !is_change_in_progress(&members, id) => return Ok(()),
                     Some(node) => seen = format!("{node}; changes: {}", members["changes"]),
                     None => seen = format!("node {other} reports: {}", members["changes"]),
                 }
@@ -176,7 +176,7 @@ impl Cluster {
         let node = self.node(id);
         tokio::select! {
             votes = waited => votes.with_context(|| format!("node {id}")),
-            ended = node.process().wait_end(JOIN_TIMEOUT * 2) => {
+            ended = node.process().wait_exit(JOIN_TIMEOUT * 2) => {
                 bail!("node {id} ended ({}); its log: {}", ended?, node.process().log_tail(super::TAIL_BYTES))
             }
         }
@@ -203,7 +203,7 @@ impl Cluster {
     }
 
     /// Asks node `via` to remove node `id`, and returns the response without checking it.
-    pub async fn ask_remove(&self, via: u64, id: u64) -> Result<Answer, NoAnswer> {
+    pub async fn request_removal(&self, via: u64, id: u64) -> Result<Response, NoResponse> {
         let call = Call::new(Method::DELETE, format!("/v1/cluster/nodes/{id}")).timeout(CHANGE_TIMEOUT);
         self.send(via, call).await
     }
@@ -215,7 +215,7 @@ impl Cluster {
         let mut attempts = 0;
         let answer = eventually("the node is removed", CHANGE_TIMEOUT, async || {
             attempts += 1;
-            match self.ask_remove(others[attempts % others.len()], id).await {
+            match self.request_removal(others[attempts % others.len()], id).await {
                 Ok(answer) if matches!(answer.status, 503 | 504) => Err(answer.to_string()),
                 // The previous change finishes shortly after its effect becomes visible. Also, a leader that is being
                 // removed first transfers leadership, and that may time out.
@@ -237,8 +237,8 @@ impl Cluster {
             "node {id} is not removed: {answer}"
         );
         let node = self.node(id);
-        if node.process().runs() {
-            let ended = node.process().wait_end(REMOVED_TIMEOUT).await;
+        if node.process().is_running() {
+            let ended = node.process().wait_exit(REMOVED_TIMEOUT).await;
             ended.with_context(|| format!("node {id} was removed"))?;
             let log = node.process().log_tail(super::TAIL_BYTES);
             ensure!(
@@ -256,7 +256,7 @@ impl Cluster {
         let node = roster.nodes.remove(&id).expect("the test names a node of the cluster");
         // The process may have exited already.
         let _ = node.process().signal(nix::sys::signal::Signal::SIGKILL);
-        roster.gone.push((id, node));
+        roster.former.push((id, node));
     }
 
     /// Transfers leadership to node `to`, or to any node if `None`, and returns the new leader. Retries if the transfer
@@ -283,7 +283,7 @@ impl Cluster {
     }
 
     /// Calls `GET /v1/cluster/verify`, which makes every node hash its state at the same log entry.
-    pub async fn compare(&self, via: u64) -> Result<Value> {
+    pub async fn state_hashes(&self, via: u64) -> Result<Value> {
         let call = Call::get("/v1/cluster/verify").timeout(CHANGE_TIMEOUT);
         self.expect(via, call, 200).await?.json()
     }
@@ -292,7 +292,7 @@ impl Cluster {
     pub async fn verify(&self) -> Result<()> {
         let ids = self.ids();
         let via = *ids.first().context("a cluster has nodes")?;
-        let verified = self.compare(via).await?;
+        let verified = self.state_hashes(via).await?;
         let nodes = verified["nodes"].as_array().context("no nodes")?;
         let mut hashes = nodes.iter().map(|node| (node["id"].as_u64(), node["hash"].as_str()));
         let first = nodes.first().and_then(|node| node["hash"].as_str());
@@ -310,7 +310,7 @@ impl Cluster {
     pub fn gone(&self, id: u64) -> Arc<Node> {
         let roster = self.roster();
         let node = roster
-            .gone
+            .former
             .iter()
             .find(|(old, _)| *old == id)
             .map(|(_, node)| node.clone());
@@ -320,7 +320,7 @@ impl Cluster {
 
 /// Returns whether a membership change for this node is still in progress. A joining node is already listed as a voter
 /// while its last step is being committed.
-pub(crate) fn is_under_way(members: &Value, id: u64) -> bool {
+pub(crate) fn is_change_in_progress(members: &Value, id: u64) -> bool {
     let changes = members["changes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut of_node = changes.iter().filter(|change| change["node"] == id);
     of_node.any(|change| !matches!(change["step"].as_str(), Some("done" | "failed")))

@@ -38,26 +38,26 @@ use tempfile::TempDir;
 
 pub use self::binary::find as built_binary;
 use self::certificates::Certificates;
-pub use self::clocks::WrongClock;
+pub use self::clocks::SkewedClock;
 use self::copies::copy_folder;
 use self::diallers::Diallers;
 pub use self::disks::SmallDisks;
-pub use self::flow::Weather;
+pub use self::flow::Impairment;
 use self::isolation::Isolation;
-use self::levers::Levers;
-pub use self::levers::Syncs;
+use self::levers::Preloads;
+pub use self::levers::SyncCall;
 use self::loop_disk::LoopDisk;
-pub(crate) use self::membership::is_under_way;
-pub use self::membership::{JOIN_TIMEOUT, Newcomer, node_of};
-pub use self::names::NameServer;
-use self::names::Names;
+pub(crate) use self::membership::is_change_in_progress;
+pub use self::membership::{JOIN_TIMEOUT, NewNode, node_of};
+use self::names::FakeNameServer;
+pub use self::names::NameServerState;
 use self::namespaces::Namespaces;
 pub use self::network::Network;
 pub use self::process::Process;
 use crate::cli;
-use crate::http::{Answer, Call, Http, NoAnswer};
-use crate::nemesis::Book;
-use crate::wait::{Patience, eventually};
+use crate::http::{Call, Http, NoResponse, Response};
+use crate::nemesis::FaultRegistry;
+use crate::wait::{Deadline, eventually};
 
 /// The time-out from starting the processes until all are ready. It is generous because test machines are busy.
 pub const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -84,7 +84,7 @@ pub struct Options {
     serve_args: Vec<String>,
     environment: Vec<String>,
     disks: Option<SmallDisks>,
-    clocks: BTreeMap<u64, WrongClock>,
+    clocks: BTreeMap<u64, SkewedClock>,
     isolation: Option<Isolation>,
     levers: bool,
     named_peers: bool,
@@ -133,7 +133,7 @@ impl Options {
     }
 
     /// Offsets this node's wall clock.
-    pub fn wrong_clock(mut self, id: u64, clock: WrongClock) -> Self {
+    pub fn skewed_clock(mut self, id: u64, clock: SkewedClock) -> Self {
         self.clocks.insert(id, clock);
         self
     }
@@ -148,7 +148,7 @@ impl Options {
 
     /// Preloads libfaketime and libfiu, if installed, so that tests can change clocks and fail syncs while the nodes
     /// run.
-    pub fn levers(mut self) -> Self {
+    pub fn preload_fault_libraries(mut self) -> Self {
         self.levers = true;
         self
     }
@@ -181,8 +181,8 @@ impl Options {
     /// [`Options::breakable_links`] if not.
     pub fn for_faults(self, isolation: Option<Isolation>) -> Self {
         match isolation {
-            Some(isolation) => self.isolated(isolation).levers(),
-            None => self.breakable_links().levers(),
+            Some(isolation) => self.isolated(isolation).preload_fault_libraries(),
+            None => self.breakable_links().preload_fault_libraries(),
         }
     }
 
@@ -195,13 +195,13 @@ impl Options {
     }
 
     async fn prepare(self) -> Result<Cluster> {
-        panics::watch();
+        panics::install_hook();
         let (block, namespaces) = match &self.isolation {
             Some(_) => {
                 let block = addresses::Block::isolated();
-                (block, Some(Namespaces::new(block.outside())?))
+                (block, Some(Namespaces::new(block.clients_ip())?))
             }
-            None => (addresses::Block::take(self.nodes)?, None),
+            None => (addresses::Block::allocate(self.nodes)?, None),
         };
         let work_disk = match &self.isolation {
             Some(isolation) => Some(LoopDisk::create(isolation.folder().join("work"), WORK_DISK_BYTES)?),
@@ -233,8 +233,8 @@ impl Options {
             }
             false => None,
         };
-        let names = (self.named_peers && !self.tls).then(|| Names::install(folder.path()));
-        let authority = certificates.as_ref().map(Certificates::authority);
+        let names = (self.named_peers && !self.tls).then(|| FakeNameServer::install(folder.path()));
+        let authority = certificates.as_ref().map(Certificates::ca_file);
         let cluster = Cluster {
             roster: RwLock::default(),
             network,
@@ -252,7 +252,7 @@ impl Options {
             clocks: self.clocks,
             levers: self.levers,
             names: names.transpose()?,
-            book: Book::default(),
+            active_faults: FaultRegistry::default(),
             test: std::thread::current().id(),
         };
         let listed: Vec<String> = ids
@@ -285,7 +285,7 @@ pub struct Node {
     url: String,
     data: PathBuf,
     process: Process,
-    levers: Option<Levers>,
+    levers: Option<Preloads>,
     /// Declared after `process`, so that it is dropped after it.
     disk: Option<LoopDisk>,
 }
@@ -311,17 +311,17 @@ impl Node {
 
 /// The current and former nodes. They share one lock, so that a leaving node is always in one of the two lists.
 #[derive(Debug, Default)]
-struct Roster {
+struct NodeList {
     /// The current nodes, which clients and checkers use.
     nodes: BTreeMap<u64, Arc<Node>>,
     /// The nodes that have left the cluster. They are kept so that their logs can be shown.
-    gone: Vec<(u64, Arc<Node>)>,
+    former: Vec<(u64, Arc<Node>)>,
 }
 
-impl Roster {
+impl NodeList {
     fn all(&self) -> Vec<(u64, Arc<Node>)> {
         let nodes = self.nodes.iter().map(|(id, node)| (*id, node.clone()));
-        nodes.chain(self.gone.iter().cloned()).collect()
+        nodes.chain(self.former.iter().cloned()).collect()
     }
 }
 
@@ -329,7 +329,7 @@ impl Roster {
 #[derive(Debug)]
 pub struct Cluster {
     /// The lock is held only briefly, never across an await.
-    roster: RwLock<Roster>,
+    roster: RwLock<NodeList>,
     network: Option<Network>,
     namespaces: Option<Namespaces>,
     diallers: Diallers,
@@ -344,12 +344,12 @@ pub struct Cluster {
     /// The disk that holds `folder` in an isolated cluster.
     _work_disk: Option<LoopDisk>,
     disks: Option<SmallDisks>,
-    clocks: BTreeMap<u64, WrongClock>,
+    clocks: BTreeMap<u64, SkewedClock>,
     levers: bool,
     /// `None` if the nodes address each other by IP address.
-    names: Option<Names>,
+    names: Option<FakeNameServer>,
     /// The record of active faults, which coordinates concurrent fault injectors.
-    pub(crate) book: Book,
+    pub(crate) active_faults: FaultRegistry,
     /// The test's thread, which started the cluster.
     test: ThreadId,
 }
@@ -412,29 +412,29 @@ impl Cluster {
         let log = self.folder.path().join(format!("node-{id}.log"));
         let mut process = Process::new(self.binary.clone(), all, log);
         if let Some(disks) = &self.disks {
-            process = process.inside(disks.enter());
+            process = process.wrapped_in(disks.enter());
         }
         if self.namespaces.is_some() {
-            process = process.inside(Namespaces::enter(slot));
+            process = process.wrapped_in(Namespaces::nsenter_command(slot));
         }
         let levers = match self.levers {
-            true => Some(Levers::installed(self.folder.path(), id)?),
+            true => Some(Preloads::installed(self.folder.path(), id)?),
             false => None,
         };
         let name_library = self.names.as_ref().map(|names| names.library.display().to_string());
         if let Some(levers) = &levers {
-            process = process.inside(levers.wrapper(name_library.as_deref()));
+            process = process.wrapped_in(levers.wrapper(name_library.as_deref()));
         } else if let Some(library) = &name_library {
-            process = process.inside(vec!["env".to_owned(), format!("LD_PRELOAD={library}")]);
+            process = process.wrapped_in(vec!["env".to_owned(), format!("LD_PRELOAD={library}")]);
         }
         if let Some(names) = &self.names {
-            process = process.inside(vec!["env".to_owned(), names.variable()]);
+            process = process.wrapped_in(vec!["env".to_owned(), names.env_var()]);
         }
         if let Some(clock) = self.clocks.get(&id) {
-            process = process.inside(clock.wrapper());
+            process = process.wrapped_in(clock.wrapper());
         }
         if !self.environment.is_empty() {
-            process = process.inside([vec!["env".to_owned()], self.environment.clone()].concat());
+            process = process.wrapped_in([vec!["env".to_owned()], self.environment.clone()].concat());
         }
         let node = Node {
             slot,
@@ -453,11 +453,11 @@ impl Cluster {
     /// Returns the address at which peers reach the node in `slot`.
     fn peer_address(&self, slot: u64) -> String {
         let address = match &self.network {
-            Some(_) => self.block.front(slot),
+            Some(_) => self.block.proxy(slot),
             None => self.block.peer(slot),
         };
         match self.names {
-            Some(_) => Names::name_of(address),
+            Some(_) => FakeNameServer::host_name_of(address),
             None => address.to_string(),
         }
     }
@@ -466,22 +466,22 @@ impl Cluster {
     async fn link(&self, id: u64, slot: u64) -> Result<()> {
         match (&self.network, &self.namespaces) {
             (Some(network), Some(namespaces)) => {
-                namespaces.make(slot, self.block.peer(slot).ip())?;
+                namespaces.create(slot, self.block.peer(slot).ip())?;
                 network.add_isolated(id, slot, namespaces, &self.block)
             }
             (Some(network), None) => {
-                let (entry, exit) = (self.block.front(slot), self.block.peer(slot));
+                let (entry, exit) = (self.block.proxy(slot), self.block.peer(slot));
                 network.add(id, slot, entry, exit).await
             }
             (None, _) => Ok(()),
         }
     }
 
-    fn roster(&self) -> RwLockReadGuard<'_, Roster> {
+    fn roster(&self) -> RwLockReadGuard<'_, NodeList> {
         self.roster.read().expect("no holder of this lock panics")
     }
 
-    fn write_roster(&self) -> RwLockWriteGuard<'_, Roster> {
+    fn write_roster(&self) -> RwLockWriteGuard<'_, NodeList> {
         self.roster.write().expect("no holder of this lock panics")
     }
 
@@ -506,7 +506,7 @@ impl Cluster {
     }
 
     /// Returns a current or former node of the cluster.
-    fn known(&self, id: u64) -> Arc<Node> {
+    fn current_or_former(&self, id: u64) -> Arc<Node> {
         let node = self.roster().all().into_iter().find(|(known, _)| *known == id);
         node.map(|(_, node)| node)
             .unwrap_or_else(|| panic!("the test names node {id}, which was never in the cluster"))
@@ -514,7 +514,7 @@ impl Cluster {
 
     /// Returns the node's client URL, even if the node has left the cluster.
     pub(crate) fn url(&self, id: u64) -> String {
-        self.known(id).url()
+        self.current_or_former(id).url()
     }
 
     /// Returns the links between the nodes. The cluster must have been started with breakable links.
@@ -539,12 +539,12 @@ impl Cluster {
     }
 
     /// Sends the call to this node's address, even if the node is down or has left the cluster.
-    pub async fn send(&self, id: u64, call: Call) -> Result<Answer, NoAnswer> {
-        self.http.send(&self.known(id).url(), call).await
+    pub async fn send(&self, id: u64, call: Call) -> Result<Response, NoResponse> {
+        self.http.send(&self.current_or_former(id).url(), call).await
     }
 
     /// Sends the call and fails unless the response has this status.
-    pub async fn expect(&self, id: u64, call: Call, status: u16) -> Result<Answer> {
+    pub async fn expect(&self, id: u64, call: Call, status: u16) -> Result<Response> {
         let asked = format!("{} {} on node {id}", call.method, call.path);
         let answer = self.send(id, call).await.with_context(|| asked.clone())?;
         answer.expect_status(status).with_context(|| asked)
@@ -560,7 +560,7 @@ impl Cluster {
     pub fn bare_cli(&self, args: &[&str]) -> tokio::process::Command {
         let mut command = cli::command(&self.binary, args);
         if let Some(certificates) = &self.certificates {
-            command.env("QUORATE_CA_FILE", certificates.authority());
+            command.env("QUORATE_CA_FILE", certificates.ca_file());
         }
         command
     }
@@ -579,7 +579,7 @@ impl Cluster {
         let node = self.node(id);
         node.process.start()?;
         let pid = node.process.id().context("it was just started")?;
-        self.diallers.enter(id, pid);
+        self.diallers.register(id, pid);
         Ok(())
     }
 
@@ -594,7 +594,7 @@ impl Cluster {
             self.node(*id).process.signal(Signal::SIGKILL)?;
         }
         for id in ids {
-            self.node(*id).process.wait_end(KILL_TIMEOUT).await?;
+            self.node(*id).process.wait_exit(KILL_TIMEOUT).await?;
         }
         Ok(())
     }
@@ -602,7 +602,7 @@ impl Cluster {
     /// Sends SIGTERM to the node and returns its exit status.
     pub async fn terminate(&self, id: u64, within: Duration) -> Result<ExitStatus> {
         self.node(id).process.signal(Signal::SIGTERM)?;
-        self.node(id).process.wait_end(within).await
+        self.node(id).process.wait_exit(within).await
     }
 
     /// Sends SIGSTOP to the node. The process stops running but keeps its sockets open.
@@ -627,7 +627,7 @@ impl Cluster {
             // A node that has exited will never become ready, so fail without waiting for the time-out.
             tokio::select! {
                 ready = waited => ready.with_context(|| format!("node {id}")),
-                ended = node.process.wait_end(READY_TIMEOUT * 2) => {
+                ended = node.process.wait_exit(READY_TIMEOUT * 2) => {
                     bail!("node {id} ended ({}); its log: {}", ended?, node.process.log_tail(TAIL_BYTES))
                 }
             }
@@ -644,7 +644,7 @@ impl Cluster {
         }
     }
 
-    async fn probe(&self, id: u64, path: &str) -> Result<Answer, String> {
+    async fn probe(&self, id: u64, path: &str) -> Result<Response, String> {
         let asked = tokio::time::timeout(PROBE_TIMEOUT, self.send(id, Call::get(path))).await;
         match asked {
             Ok(answer) => answer.map_err(|error| format!("node {id}: {error}")),
@@ -660,9 +660,9 @@ impl Cluster {
     /// Waits until one of these nodes claims to be leader and has the highest term among them. The term matters because
     /// a partitioned or paused node may still believe that it is leader.
     pub async fn leader_among(&self, ids: &[u64]) -> Result<u64> {
-        let patience = Patience::new("one of the nodes leads", LEADER_TIMEOUT);
+        let patience = Deadline::new("one of the nodes leads", LEADER_TIMEOUT);
         loop {
-            match self.claims(ids).await {
+            match self.leader_claims(ids).await {
                 Ok(claims) => match claims.iter().max() {
                     Some((_, true, id)) => return Ok(*id),
                     _ => patience.again(format!("(term, leads, node): {claims:?}")).await?,
@@ -673,7 +673,7 @@ impl Cluster {
     }
 
     /// Returns (term, claims to be leader, node id) for each of these nodes that responds.
-    pub(crate) async fn claims(&self, ids: &[u64]) -> Result<Vec<(u64, bool, u64)>, String> {
+    pub(crate) async fn leader_claims(&self, ids: &[u64]) -> Result<Vec<(u64, bool, u64)>, String> {
         let probes: Vec<_> = ids.iter().map(|id| self.probe(*id, "/leader")).collect();
         let mut claims = Vec::new();
         for (id, answer) in ids.iter().zip(join_all(probes).await) {
@@ -710,13 +710,13 @@ impl Cluster {
     }
 
     /// Creates a public room.
-    pub async fn create_room(&self, id: u64, room: &str) -> Result<Answer> {
+    pub async fn create_room(&self, id: u64, room: &str) -> Result<Response> {
         let body = serde_json::json!({ "room": room, "kind": "public" });
         self.expect(id, Call::post("/v1/rooms", &body), 201).await
     }
 
     /// Creates a user.
-    pub async fn create_user(&self, id: u64, user: &str) -> Result<Answer> {
+    pub async fn create_user(&self, id: u64, user: &str) -> Result<Response> {
         self.expect(id, Call::post("/v1/users", &serde_json::json!({ "user": user })), 201)
             .await
     }
@@ -736,13 +736,13 @@ impl Cluster {
     /// Empties the data directory of a stopped node.
     pub fn wipe(&self, id: u64) -> Result<()> {
         let node = self.node(id);
-        ensure!(!node.process.runs(), "node {id} still runs");
+        ensure!(!node.process.is_running(), "node {id} still runs");
         std::fs::remove_dir_all(&node.data)?;
         Ok(std::fs::create_dir(&node.data)?)
     }
 
     fn show_logs(&self) {
-        for (id, node) in self.all_known() {
+        for (id, node) in self.all_nodes() {
             let state = match node.process.ended() {
                 Some(status) => format!("ended: {status}"),
                 None => "running".to_owned(),
@@ -756,12 +756,12 @@ impl Cluster {
 }
 
 fn receiver_address(namespaces: Option<&Namespaces>) -> IpAddr {
-    namespaces.map_or(Ipv4Addr::LOCALHOST.into(), Namespaces::outside)
+    namespaces.map_or(Ipv4Addr::LOCALHOST.into(), Namespaces::client_address)
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        if panics::in_thread(self.test) {
+        if panics::has_panicked(self.test) {
             self.show_logs();
             if std::env::var_os(KEEP).is_some() {
                 self.folder.disable_cleanup(true);

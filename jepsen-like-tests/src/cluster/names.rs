@@ -10,18 +10,18 @@ use anyhow::{Context, Result, ensure};
 
 /// The behaviour of the fake name server: it responds after a delay, or is down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NameServer {
+pub enum NameServerState {
     After(Duration),
     Down,
 }
 
 #[derive(Debug)]
-pub(super) struct Names {
+pub(super) struct FakeNameServer {
     pub(super) library: PathBuf,
     setting: PathBuf,
 }
 
-impl Names {
+impl FakeNameServer {
     /// Compiles the library into `folder`.
     pub(super) fn install(folder: &Path) -> Result<Self> {
         let (source, library) = (folder.join("names.c"), folder.join("names.so"));
@@ -38,19 +38,19 @@ impl Names {
     }
 
     /// Returns the `NAME=VALUE` environment variable that points a node's library at the settings file.
-    pub(super) fn variable(&self) -> String {
+    pub(super) fn env_var(&self) -> String {
         format!("QUORATE_TEST_NAME_SERVER={}", self.setting.display())
     }
 
-    pub(super) fn name_of(address: SocketAddr) -> String {
+    pub(super) fn host_name_of(address: SocketAddr) -> String {
         let host = address.ip().to_string().replace('.', "-");
         format!("{host}.quorate.test:{}", address.port())
     }
 
-    pub(super) fn set(&self, server: NameServer) -> Result<()> {
+    pub(super) fn set(&self, server: NameServerState) -> Result<()> {
         let delay = match server {
-            NameServer::After(delay) => delay.as_millis().to_string(),
-            NameServer::Down => "-1".to_owned(),
+            NameServerState::After(delay) => delay.as_millis().to_string(),
+            NameServerState::Down => "-1".to_owned(),
         };
         // Replace the file atomically, because a node may read it at any moment.
         let new = self.setting.with_extension("new");

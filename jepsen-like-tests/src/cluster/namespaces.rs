@@ -27,15 +27,15 @@ pub(super) struct Namespaces {
     /// The clients' address on the bridge.
     outside: IpAddr,
     /// The address of each existing namespace, by slot. Locked to look up or create a namespace.
-    places: Mutex<BTreeMap<u64, IpAddr>>,
+    addresses: Mutex<BTreeMap<u64, IpAddr>>,
 }
 
 /// The incoming packets that a namespace drops.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Refused {
+pub(super) enum DropRule {
     From(IpAddr),
     /// This fraction of all packets, chosen at random, from any sender.
-    Share(f64),
+    Fraction(f64),
 }
 
 impl Namespaces {
@@ -44,20 +44,20 @@ impl Namespaces {
         run("ip", &["link", "add", BRIDGE, "type", "bridge"])?;
         let namespaces = Self {
             outside,
-            places: Mutex::default(),
+            addresses: Mutex::default(),
         };
         run("ip", &["addr", "add", &format!("{outside}/24"), "dev", BRIDGE])?;
         run("ip", &["link", "set", BRIDGE, "up"])?;
         Ok(namespaces)
     }
 
-    pub(super) fn outside(&self) -> IpAddr {
+    pub(super) fn client_address(&self) -> IpAddr {
         self.outside
     }
 
     /// Creates the slot's namespace unless it exists.
-    pub(super) fn make(&self, slot: u64, address: IpAddr) -> Result<()> {
-        let mut places = self.places.lock().expect("no holder of this lock panics");
+    pub(super) fn create(&self, slot: u64, address: IpAddr) -> Result<()> {
+        let mut places = self.addresses.lock().expect("no holder of this lock panics");
         if places.contains_key(&slot) {
             return Ok(());
         }
@@ -79,7 +79,7 @@ impl Namespaces {
 
     /// Redirects connections from slot `from` to the peer port of slot `to`, so that they reach a local port in `from`.
     /// Returns that port, on which the caller must start a proxy.
-    pub(super) fn divert(&self, from: u64, to: u64, to_address: IpAddr) -> Result<u16> {
+    pub(super) fn redirect(&self, from: u64, to: u64, to_address: IpAddr) -> Result<u16> {
         let port = PROXY_PORT + u16::try_from(to).context("the slot number is too large")?;
         let rule = format!("-t nat -A OUTPUT -p tcp -d {to_address} --dport {LINK_PORT} -j REDIRECT --to-ports {port}");
         self.iptables(from, &rule)?;
@@ -87,7 +87,7 @@ impl Namespaces {
     }
 
     /// Returns the command prefix that runs a program in the slot's namespace.
-    pub(super) fn enter(slot: u64) -> Vec<String> {
+    pub(super) fn nsenter_command(slot: u64) -> Vec<String> {
         vec!["nsenter".to_owned(), format!("--net={}", path(slot).display())]
     }
 
@@ -97,19 +97,19 @@ impl Namespaces {
         setns(open, CloneFlags::CLONE_NEWNET).context("failed to enter a network namespace")
     }
 
-    pub(super) fn refuse(&self, slot: u64, refused: &Refused) -> Result<()> {
-        self.iptables(slot, &format!("-A INPUT {}", words(refused)))
+    pub(super) fn add_drop_rule(&self, slot: u64, refused: &DropRule) -> Result<()> {
+        self.iptables(slot, &format!("-A INPUT {}", rule_arguments(refused)))
     }
 
-    /// Undoes one [`Namespaces::refuse`] call that had the same arguments.
-    pub(super) fn accept(&self, slot: u64, refused: &Refused) -> Result<()> {
-        self.iptables(slot, &format!("-D INPUT {}", words(refused)))
+    /// Undoes one [`Namespaces::add_drop_rule`] call that had the same arguments.
+    pub(super) fn remove_drop_rule(&self, slot: u64, refused: &DropRule) -> Result<()> {
+        self.iptables(slot, &format!("-D INPUT {}", rule_arguments(refused)))
     }
 
     /// Removes the drop rules from all namespaces.
-    pub(super) fn accept_all(&self) -> Result<()> {
+    pub(super) fn clear_drop_rules(&self) -> Result<()> {
         let slots: Vec<u64> = self
-            .places
+            .addresses
             .lock()
             .expect("no holder of this lock panics")
             .keys()
@@ -119,7 +119,7 @@ impl Namespaces {
     }
 
     fn iptables(&self, slot: u64, rule: &str) -> Result<()> {
-        let mut all = Self::enter(slot).split_off(1);
+        let mut all = Self::nsenter_command(slot).split_off(1);
         all.extend(["iptables", "-w"].map(str::to_owned));
         all.extend(rule.split(' ').map(str::to_owned));
         run("nsenter", &all)?;
@@ -131,7 +131,7 @@ impl Drop for Namespaces {
     fn drop(&mut self) {
         // Errors are ignored, because any leftovers disappear when the last process of the isolated run exits.
         for slot in self
-            .places
+            .addresses
             .get_mut()
             .unwrap_or_else(|poisoned| poisoned.into_inner())
             .keys()
@@ -143,11 +143,11 @@ impl Drop for Namespaces {
     }
 }
 
-fn words(refused: &Refused) -> String {
+fn rule_arguments(refused: &DropRule) -> String {
     // Match only `eth0`, because a node reaches its proxies over loopback and that traffic must not be dropped.
     match refused {
-        Refused::From(address) => format!("-i eth0 -s {address} -j DROP"),
-        Refused::Share(share) => format!("-i eth0 -m statistic --mode random --probability {share:.4} -j DROP"),
+        DropRule::From(address) => format!("-i eth0 -s {address} -j DROP"),
+        DropRule::Fraction(share) => format!("-i eth0 -m statistic --mode random --probability {share:.4} -j DROP"),
     }
 }
 
@@ -183,7 +183,7 @@ mod tests {
         let namespaces = Namespaces::new(IpAddr::from([10, 77, 0, 254])).expect("root may make a bridge");
         for slot in [1, 2] {
             namespaces
-                .make(slot, IpAddr::from([10, 77, 0, slot as u8]))
+                .create(slot, IpAddr::from([10, 77, 0, slot as u8]))
                 .expect("root may make namespaces");
         }
         let address = SocketAddr::from(([10, 77, 0, 2], 4000));
@@ -202,7 +202,9 @@ mod tests {
     }
 
     fn dial_from(slot: u64, address: SocketAddr) -> bool {
-        in_namespace(slot, move || TcpStream::connect_timeout(&address, SHORT_TIMEOUT).is_ok())
+        in_namespace(slot, move || {
+            TcpStream::connect_timeout(&address, SHORT_TIMEOUT).is_ok()
+        })
     }
 
     #[test]
@@ -212,17 +214,17 @@ mod tests {
             return;
         };
         assert!(dial_from(1, address));
-        let refused = Refused::From(IpAddr::from([10, 77, 0, 1]));
-        namespaces.refuse(2, &refused).expect("root may filter");
+        let refused = DropRule::From(IpAddr::from([10, 77, 0, 1]));
+        namespaces.add_drop_rule(2, &refused).expect("root may filter");
         assert!(!dial_from(1, address));
         TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).expect("packets from outside are accepted");
         namespaces
-            .refuse(2, &Refused::From(namespaces.outside()))
+            .add_drop_rule(2, &DropRule::From(namespaces.client_address()))
             .expect("root may filter");
         TcpStream::connect_timeout(&address, SHORT_TIMEOUT).expect_err("outside is refused as well");
-        namespaces.accept(2, &refused).expect("it was refused");
+        namespaces.remove_drop_rule(2, &refused).expect("it was refused");
         assert!(dial_from(1, address));
-        namespaces.accept_all().expect("root may filter");
+        namespaces.clear_drop_rules().expect("root may filter");
         TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).expect("no packets are dropped");
     }
 
@@ -233,9 +235,13 @@ mod tests {
         else {
             return;
         };
-        namespaces.refuse(2, &Refused::Share(1.0)).expect("root may filter");
+        namespaces
+            .add_drop_rule(2, &DropRule::Fraction(1.0))
+            .expect("root may filter");
         assert!(!dial_from(1, address));
-        namespaces.accept(2, &Refused::Share(1.0)).expect("it was refused");
+        namespaces
+            .remove_drop_rule(2, &DropRule::Fraction(1.0))
+            .expect("it was refused");
         assert!(dial_from(1, address));
     }
 
@@ -246,12 +252,13 @@ mod tests {
         else {
             return;
         };
-        let port = namespaces.divert(1, 2, address.ip()).expect("root may divert");
+        let port = namespaces.redirect(1, 2, address.ip()).expect("root may divert");
         let proxy = in_namespace(1, move || {
             TcpListener::bind(proxy_address(port)).expect("the port is free")
         });
         let mut near = in_namespace(1, move || {
-            TcpStream::connect_timeout(&SocketAddr::new(address.ip(), LINK_PORT), CONNECT_TIMEOUT).expect("the proxy listens")
+            TcpStream::connect_timeout(&SocketAddr::new(address.ip(), LINK_PORT), CONNECT_TIMEOUT)
+                .expect("the proxy listens")
         });
         let (mut far, _) = proxy.accept().expect("it was diverted here");
         near.write_all(b"x").expect("they are connected");

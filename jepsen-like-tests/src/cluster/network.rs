@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 
 use super::addresses::Block;
 use super::diallers::Diallers;
-use super::flow::{Flow, Weather, carry};
+use super::flow::{Flow, Impairment, proxy_connection};
 use super::namespaces::{self, Namespaces};
 use crate::wait::eventually;
 
@@ -92,7 +92,7 @@ impl Network {
             if threads.contains_key(&(from, to)) {
                 continue;
             }
-            let port = namespaces.divert(from, to, block.peer(to).ip())?;
+            let port = namespaces.redirect(from, to, block.peer(to).ip())?;
             let links = ProxyConfig {
                 caller: Caller::At(from),
                 to,
@@ -180,17 +180,17 @@ impl Network {
     }
 
     /// Adds a counted cut, so that cuts can overlap. Each one is undone by one [`Network::release`].
-    pub(super) fn hold(&self, from: u64, to: u64) {
+    pub(super) fn add_cut(&self, from: u64, to: u64) {
         self.flow(from, to).hold();
     }
 
-    pub(super) fn release(&self, from: u64, to: u64) {
+    pub(super) fn remove_cut(&self, from: u64, to: u64) {
         self.flow(from, to).release();
     }
 
     /// Sets the delay and corruption of the traffic from one node to the other.
-    pub fn set_weather(&self, from: u64, to: u64, weather: Weather) {
-        self.flow(from, to).set_weather(weather);
+    pub fn set_link_quality(&self, from: u64, to: u64, weather: Impairment) {
+        self.flow(from, to).set_impairment(weather);
     }
 
     /// Sets the round-trip time between all pairs of nodes.
@@ -198,7 +198,7 @@ impl Network {
         let delay = round_trip / 2;
         let flows = self.flows.read().expect("no holder of this lock panics");
         flows.values().for_each(|flow| {
-            flow.set_weather(Weather {
+            flow.set_impairment(Impairment {
                 delay: delay..delay,
                 corrupt: 0.0,
             });
@@ -206,9 +206,9 @@ impl Network {
     }
 
     /// Removes delay and corruption from all flows.
-    pub fn clear_up(&self) {
+    pub fn reset_link_quality(&self) {
         for flow in self.flows.read().expect("no holder of this lock panics").values() {
-            flow.set_weather(Weather::default());
+            flow.set_impairment(Impairment::default());
         }
     }
 
@@ -247,7 +247,7 @@ impl ProxyConfig {
     /// cannot be identified because it is already gone.
     async fn of(&self, far: SocketAddr) -> Option<(Arc<Flow>, Arc<Flow>)> {
         let from = match &self.caller {
-            Caller::Traced(diallers) => diallers.who(far, self.entry).await.ok()?,
+            Caller::Traced(diallers) => diallers.node_of_connection(far, self.entry).await.ok()?,
             Caller::At(slot) => self.occupant(*slot)?,
         };
         let to = self.occupant(self.to)?;
@@ -296,7 +296,9 @@ impl ProxyThread {
                 }
             }
         });
-        listens.recv().context("the proxy thread exited before it was listening")??;
+        listens
+            .recv()
+            .context("the proxy thread exited before it was listening")??;
         Ok(Self {
             stop: Some(stop),
             thread: Some(thread),
@@ -323,7 +325,7 @@ async fn proxy(listener: TcpListener, links: ProxyConfig) {
                     let links = links.clone();
                     connections.spawn(async move {
                         match links.of(far).await {
-                            Some((forth, back)) => carry(inbound, links.exit, &forth, &back).await,
+                            Some((forth, back)) => proxy_connection(inbound, links.exit, &forth, &back).await,
                             None => {
                                 let _ = inbound.set_zero_linger();
                             }
@@ -356,7 +358,7 @@ mod tests {
         let [one, two] = free.each_ref().map(|free| free.local_addr().expect("it listens"));
         drop(free);
         let diallers = Diallers::default();
-        diallers.enter(1, std::process::id());
+        diallers.register(1, std::process::id());
         let network = Network::new(diallers);
         network
             .add(1, 1, one, one)

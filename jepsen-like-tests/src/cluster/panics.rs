@@ -9,7 +9,7 @@ use std::thread::ThreadId;
 static PANICKED: Mutex<Option<HashSet<ThreadId>>> = Mutex::new(None);
 
 /// Installs a panic hook that records the thread and then calls the previous hook.
-pub(super) fn watch() {
+pub(super) fn install_hook() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let before = std::panic::take_hook();
@@ -22,7 +22,7 @@ pub(super) fn watch() {
     });
 }
 
-pub(super) fn in_thread(thread: ThreadId) -> bool {
+pub(super) fn has_panicked(thread: ThreadId) -> bool {
     let panicked = PANICKED.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     panicked.as_ref().is_some_and(|threads| threads.contains(&thread))
 }
@@ -33,11 +33,11 @@ mod tests {
 
     #[test]
     fn only_the_thread_that_panicked_is_noticed() {
-        watch();
+        install_hook();
         let failed = std::thread::spawn(|| panic!("on purpose, to be noticed"));
         let id = failed.thread().id();
         assert!(failed.join().is_err());
-        assert!(in_thread(id));
-        assert!(!in_thread(std::thread::current().id()));
+        assert!(has_panicked(id));
+        assert!(!has_panicked(std::thread::current().id()));
     }
 }

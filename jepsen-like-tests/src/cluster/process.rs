@@ -14,7 +14,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::clocks;
-use crate::wait::Patience;
+use crate::wait::Deadline;
 
 /// A node's process and its log file. All output is appended to that file, across restarts.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl Process {
 
     /// Runs the process through a wrapper command, which must `exec` it. With several wrappers, the first one starts
     /// the second.
-    pub(super) fn inside(mut self, wrapper: Vec<String>) -> Self {
+    pub(super) fn wrapped_in(mut self, wrapper: Vec<String>) -> Self {
         self.wrapper.extend(wrapper);
         self
     }
@@ -55,7 +55,7 @@ impl Process {
         let log = OpenOptions::new().create(true).append(true).open(&self.log)?;
         let mut words = self.wrapper.iter().map(AsRef::as_ref).collect::<Vec<&OsStr>>();
         words.push(self.binary.as_os_str());
-        let mut command = tied_to_this_process(words[0]);
+        let mut command = killed_with_parent(words[0]);
         command
             .args(&words[1..])
             .args(&self.args)
@@ -95,14 +95,14 @@ impl Process {
     }
 
     /// Returns whether the process was started and has not exited. A paused process counts as running.
-    pub fn runs(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         let started = self.child.lock().expect("no holder of this lock panics").is_some();
         started && self.ended().is_none()
     }
 
     /// Waits until the process exits.
-    pub async fn wait_end(&self, within: Duration) -> Result<ExitStatus> {
-        let patience = Patience::new("the process exits", within);
+    pub async fn wait_exit(&self, within: Duration) -> Result<ExitStatus> {
+        let patience = Deadline::new("the process exits", within);
         loop {
             match self.ended() {
                 Some(status) => return Ok(status),
@@ -176,7 +176,7 @@ fn tail(path: &Path, bytes_max: u64) -> io::Result<String> {
 
 /// Returns a command whose process the kernel kills when this process dies for any reason. This uses `setpriv`
 /// (util-linux) to avoid unsafe code. Without `setpriv`, only `Drop` stops the nodes.
-pub(super) fn tied_to_this_process(binary: &OsStr) -> Command {
+pub(super) fn killed_with_parent(binary: &OsStr) -> Command {
     static SETPRIV: OnceLock<bool> = OnceLock::new();
     let works = *SETPRIV.get_or_init(|| {
         let tried = Command::new("setpriv")
@@ -231,7 +231,7 @@ mod tests {
     async fn output_is_logged_and_the_exit_is_detected() {
         let (_folder, process) = shell("echo out; echo err >&2; exit 3");
         let status = process
-            .wait_end(Duration::from_secs(10))
+            .wait_exit(Duration::from_secs(10))
             .await
             .expect("the shell ends by itself");
         assert_eq!(status.code(), Some(3));
@@ -244,7 +244,7 @@ mod tests {
     async fn a_paused_process_dies_with_its_owner() {
         let (_folder, process) = shell("exec tail -f /dev/null");
         process.signal(Signal::SIGSTOP).expect("the shell runs");
-        assert!(process.runs());
+        assert!(process.is_running());
         let pid = process
             .child
             .lock()

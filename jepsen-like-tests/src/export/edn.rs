@@ -27,8 +27,8 @@ pub fn write(events: &[Event], key: Option<&str>, out: &mut impl Write) -> Resul
     for (index, event) in events.iter().filter(is_wanted).enumerate() {
         let value = match (event.process, is_register(&event.f)) {
             (Process::Client(_), true) => match ends.get(&event.index) {
-                Some(operation) => values.answered(operation, event)?,
-                None => values.asked(event)?,
+                Some(operation) => values.result(operation, event)?,
+                None => values.argument(event)?,
             },
             _ => event.value.clone().unwrap_or_default(),
         };

@@ -31,13 +31,13 @@ pub fn write(events: &[Event], key: Option<&str>, out: &mut impl Write) -> Resul
     let values = Values::of(&operations);
     let is_wanted = |operation: &Operation| {
         operation.outcome() != Outcome::Refused
-            && operation.begun.f != DRAIN
-            && key.is_none_or(|key| operation.begun.key.as_deref() == Some(key))
+            && operation.start.f != DRAIN
+            && key.is_none_or(|key| operation.start.key.as_deref() == Some(key))
     };
     let mut ids: HashMap<u64, (usize, &Operation)> = HashMap::new();
     let mut unknown = Vec::new();
     for (id, operation) in operations.iter().filter(|operation| is_wanted(operation)).enumerate() {
-        ids.insert(operation.begun.index, (id, operation));
+        ids.insert(operation.start.index, (id, operation));
         match operation.end.filter(|_| operation.outcome() == Outcome::Done) {
             Some(end) => _ = ids.insert(end.index, (id, operation)),
             None => unknown.push((id, operation)),
@@ -60,7 +60,7 @@ pub fn write(events: &[Event], key: Option<&str>, out: &mut impl Write) -> Resul
     };
     for event in events {
         match ids.get(&event.index) {
-            Some((id, operation)) if operation.begun.index == event.index => {
+            Some((id, operation)) if operation.start.index == event.index => {
                 write(event, *id, "call", call(&values, event)?)?;
             }
             Some((id, operation)) => write(event, *id, "return", answer(&values, operation, event)?)?,
@@ -68,14 +68,14 @@ pub fn write(events: &[Event], key: Option<&str>, out: &mut impl Write) -> Resul
         }
     }
     for (id, operation) in unknown {
-        write(operation.begun, id, "return", json!({ "unknown": true }))?;
+        write(operation.start, id, "return", json!({ "unknown": true }))?;
     }
     Ok(out.flush()?)
 }
 
 fn call(values: &Values, begun: &Event) -> Result<Value> {
     let value = match is_register(&begun.f) {
-        true => values.asked(begun)?,
+        true => values.argument(begun)?,
         false => begun.value.clone().unwrap_or_default(),
     };
     Ok(json!({ "op": name(&begun.f), "value": value }))
@@ -83,7 +83,7 @@ fn call(values: &Values, begun: &Event) -> Result<Value> {
 
 fn answer(values: &Values, operation: &Operation, end: &Event) -> Result<Value> {
     let value = match is_register(&end.f) {
-        true => values.answered(operation, end)?,
+        true => values.result(operation, end)?,
         false => end.value.clone().unwrap_or_default(),
     };
     let mut answer = json!({ "value": value });

@@ -34,7 +34,7 @@ impl<'a> Values<'a> {
             let Some(end) = operation.end.filter(|end| end.kind == Kind::Ok && is_register(&end.f)) else {
                 continue;
             };
-            let value = end.value.as_ref().or_else(|| written(operation.begun));
+            let value = end.value.as_ref().or_else(|| written(operation.start));
             if let (Some(key), Some(rev), Some(value)) = (end.key.as_deref(), end.rev, value) {
                 values.of.insert((key, rev), value);
             }
@@ -44,7 +44,7 @@ impl<'a> Values<'a> {
 
     /// Returns the operation's argument: null for a read, the new value for a write, or `[old, new]` for a
     /// compare-and-set.
-    pub(super) fn asked(&self, begun: &Event) -> Result<Value> {
+    pub(super) fn argument(&self, begun: &Event) -> Result<Value> {
         if begun.f != CAS {
             return Ok(begun.value.clone().unwrap_or_default());
         }
@@ -59,10 +59,10 @@ impl<'a> Values<'a> {
 
     /// Returns the value of a completion event: the result of a successful read, and otherwise the operation's
     /// argument.
-    pub(super) fn answered(&self, operation: &Operation, end: &Event) -> Result<Value> {
+    pub(super) fn result(&self, operation: &Operation, end: &Event) -> Result<Value> {
         match &end.value {
             Some(value) if end.kind == Kind::Ok && name(&end.f) == "read" => Ok(value.clone()),
-            _ => self.asked(operation.begun),
+            _ => self.argument(operation.start),
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::cluster::Process;
 
 /// The fault registry of one cluster, shared by all its faults.
 #[derive(Debug, Clone, Default)]
-pub struct Book {
+pub struct FaultRegistry {
     /// Locked only for a lookup or an update, never across an await.
     state: Arc<Mutex<State>>,
     /// Held during a membership change, because the cluster accepts only one at a time.
@@ -25,7 +25,7 @@ pub struct Book {
 #[derive(Debug, Default)]
 struct State {
     /// The claimed nodes, and whether each one is expected to exit.
-    claims: BTreeMap<u64, Ends>,
+    claims: BTreeMap<u64, ExitPolicy>,
     /// The active kinds of faults that must not overlap with themselves.
     kinds: BTreeSet<&'static str>,
     damaged: BTreeSet<u64>,
@@ -41,43 +41,43 @@ struct State {
 
 /// Whether a claimed node's process is expected to exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Ends {
+pub(crate) enum ExitPolicy {
     /// The fault stops the process, or accepts that it exits.
-    AreMeant,
+    Expected,
     /// The process must survive the fault.
-    AreDefects,
+    Forbidden,
 }
 
 /// A guard that reserves nodes for one fault.
 #[derive(Debug)]
 pub(crate) struct Claim {
-    book: Book,
+    faults: FaultRegistry,
     ids: Vec<u64>,
 }
 
 /// A guard that marks a kind of fault as active.
 #[derive(Debug)]
-pub(crate) struct Only {
-    book: Book,
+pub(crate) struct KindGuard {
+    faults: FaultRegistry,
     kind: &'static str,
 }
 
-pub(crate) type Change = tokio::sync::OwnedMutexGuard<()>;
+pub(crate) type MembershipGuard = tokio::sync::OwnedMutexGuard<()>;
 
-impl Book {
+impl FaultRegistry {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().expect("no holder of this lock panics")
     }
 
     /// Claims all of these nodes. Claims nothing and returns `None` if one is already claimed or `ids` is empty.
-    pub(crate) fn claim(&self, ids: &[u64], ends: Ends) -> Option<Claim> {
+    pub(crate) fn claim(&self, ids: &[u64], ends: ExitPolicy) -> Option<Claim> {
         let mut state = self.state();
         if ids.is_empty() || ids.iter().any(|id| state.claims.contains_key(id)) {
             return None;
         }
         state.claims.extend(ids.iter().map(|id| (*id, ends)));
         Some(Claim {
-            book: self.clone(),
+            faults: self.clone(),
             ids: ids.to_vec(),
         })
     }
@@ -89,33 +89,33 @@ impl Book {
     }
 
     fn exit_is_expected(&self, id: u64) -> bool {
-        self.state().claims.get(&id) == Some(&Ends::AreMeant)
+        self.state().claims.get(&id) == Some(&ExitPolicy::Expected)
     }
 
     /// Marks this kind of fault as active. Returns `None` if it already is.
-    pub(crate) fn only(&self, kind: &'static str) -> Option<Only> {
+    pub(crate) fn claim_kind(&self, kind: &'static str) -> Option<KindGuard> {
         let first = self.state().kinds.insert(kind);
-        first.then(|| Only {
-            book: self.clone(),
+        first.then(|| KindGuard {
+            faults: self.clone(),
             kind,
         })
     }
 
     /// Takes the lock for membership changes. Returns `None` if a change is in progress or a damaged node has yet to be
     /// replaced.
-    pub(crate) fn try_change(&self) -> Option<Change> {
+    pub(crate) fn try_lock_membership(&self) -> Option<MembershipGuard> {
         let change = self.changing.clone().try_lock_owned().ok()?;
         self.state().damaged.is_empty().then_some(change)
     }
 
     /// Waits for the lock for membership changes.
-    pub(crate) async fn change(&self) -> Change {
+    pub(crate) async fn lock_membership(&self) -> MembershipGuard {
         self.changing.clone().lock_owned().await
     }
 
     /// Records that the disk of node `id` is about to be damaged. Returns `false` if more than a minority of the
     /// `voters` would then be damaged, or if the set of voters is changing.
-    pub(crate) fn damage(&self, id: u64, voters: usize) -> bool {
+    pub(crate) fn try_mark_damaged(&self, id: u64, voters: usize) -> bool {
         let mut state = self.state();
         // If no node is damaged, a change in progress is an ordinary one, which may alter the number of voters.
         // Replacements of damaged nodes need no such check, because they wait for each other.
@@ -128,7 +128,7 @@ impl Book {
     }
 
     /// Clears the node's damage mark, usually because the node has been replaced.
-    pub(crate) fn replaced(&self, id: u64) {
+    pub(crate) fn clear_damage(&self, id: u64) {
         self.state().damaged.remove(&id);
     }
 
@@ -137,17 +137,17 @@ impl Book {
     }
 
     /// Runs a repair in the background. `heal_all` waits for it.
-    pub(crate) fn mend(&self, work: impl Future<Output = Result<()>> + Send + 'static) {
+    pub(crate) fn spawn_repair(&self, work: impl Future<Output = Result<()>> + Send + 'static) {
         self.state().repairs.spawn(work);
     }
 
-    /// Takes the tasks that [`Book::mend`] has started.
-    pub(crate) fn take_mends(&self) -> JoinSet<Result<()>> {
+    /// Takes the tasks that [`FaultRegistry::spawn_repair`] has started.
+    pub(crate) fn take_repairs(&self) -> JoinSet<Result<()>> {
         std::mem::take(&mut self.state().repairs)
     }
 
     /// Records that the node's process has exited, unless that was expected. Calls `description` only if needed.
-    pub(crate) fn ended(&self, id: u64, description: impl FnOnce() -> Option<String>) {
+    pub(crate) fn record_exit(&self, id: u64, description: impl FnOnce() -> Option<String>) {
         if self.exit_is_expected(id) || self.state().unexpected.contains_key(&id) {
             return;
         }
@@ -157,7 +157,7 @@ impl Book {
     }
 
     /// Scans the new part of the node's log for panics.
-    pub(crate) fn look_for_panics(&self, id: u64, process: &Process) {
+    pub(crate) fn scan_for_panics(&self, id: u64, process: &Process) {
         let before = self.state().scanned_bytes.get(&id).copied().unwrap_or_default();
         let log = process.log_since(before);
         // Leave an incomplete last line for the next scan.
@@ -171,7 +171,7 @@ impl Book {
     }
 
     /// Records that a node served damaged data instead of refusing or exiting.
-    pub(crate) fn serves_damage(&self, description: String) {
+    pub(crate) fn record_served_damage(&self, description: String) {
         self.state().served_damage.push(description);
     }
 
@@ -191,16 +191,16 @@ impl Claim {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        let mut state = self.book.state();
+        let mut state = self.faults.state();
         for id in &self.ids {
             state.claims.remove(id);
         }
     }
 }
 
-impl Drop for Only {
+impl Drop for KindGuard {
     fn drop(&mut self) {
-        self.book.state().kinds.remove(self.kind);
+        self.faults.state().kinds.remove(self.kind);
     }
 }
 
@@ -210,42 +210,44 @@ mod tests {
 
     #[test]
     fn a_node_has_one_claim_at_a_time() {
-        let book = Book::default();
-        let claim = book.claim(&[1, 2], Ends::AreMeant).expect("the nodes are unclaimed");
-        assert!(book.claim(&[2, 3], Ends::AreMeant).is_none());
+        let book = FaultRegistry::default();
+        let claim = book
+            .claim(&[1, 2], ExitPolicy::Expected)
+            .expect("the nodes are unclaimed");
+        assert!(book.claim(&[2, 3], ExitPolicy::Expected).is_none());
         assert_eq!(book.unclaimed(vec![1, 2, 3]), [3]);
         drop(claim);
-        assert!(book.claim(&[2, 3], Ends::AreMeant).is_some());
+        assert!(book.claim(&[2, 3], ExitPolicy::Expected).is_some());
     }
 
     #[test]
     fn damage_is_limited_to_a_minority_and_blocks_membership_changes() {
-        let book = Book::default();
-        assert!(book.damage(1, 5) && book.damage(2, 5));
-        assert!(!book.damage(3, 5), "three of five");
-        assert!(book.try_change().is_none());
-        book.replaced(1);
-        assert!(book.damage(3, 5));
-        book.replaced(2);
-        book.replaced(3);
-        let change = book.try_change().expect("no disk is damaged");
-        assert!(!book.damage(4, 5), "the voters are changing");
+        let book = FaultRegistry::default();
+        assert!(book.try_mark_damaged(1, 5) && book.try_mark_damaged(2, 5));
+        assert!(!book.try_mark_damaged(3, 5), "three of five");
+        assert!(book.try_lock_membership().is_none());
+        book.clear_damage(1);
+        assert!(book.try_mark_damaged(3, 5));
+        book.clear_damage(2);
+        book.clear_damage(3);
+        let change = book.try_lock_membership().expect("no disk is damaged");
+        assert!(!book.try_mark_damaged(4, 5), "the voters are changing");
         drop(change);
-        assert!(!book.damage(4, 2), "half of two");
-        assert!(book.damage(4, 3));
+        assert!(!book.try_mark_damaged(4, 2), "half of two");
+        assert!(book.try_mark_damaged(4, 3));
     }
 
     #[test]
     fn an_exit_is_recorded_unless_it_was_expected() {
-        let book = Book::default();
-        let claim = book.claim(&[1], Ends::AreMeant).expect("the node is unclaimed");
-        book.ended(1, || Some("one".into()));
+        let book = FaultRegistry::default();
+        let claim = book.claim(&[1], ExitPolicy::Expected).expect("the node is unclaimed");
+        book.record_exit(1, || Some("one".into()));
         assert!(book.unexpected().is_empty());
         drop(claim);
-        book.ended(1, || Some("one".into()));
-        book.ended(2, || None);
+        book.record_exit(1, || Some("one".into()));
+        book.record_exit(2, || None);
         assert_eq!(book.unexpected(), ["one"]);
-        book.serves_damage("node 3 serves damaged data".into());
+        book.record_served_damage("node 3 serves damaged data".into());
         assert_eq!(book.unexpected(), ["one", "node 3 serves damaged data"]);
     }
 }

@@ -10,7 +10,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::{Begun, Fault, pick};
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 /// The sizes of the jumps, in seconds. They range from one second, through typical lock and session lifetimes, to
@@ -25,7 +25,7 @@ impl Fault for ClockJump {
         "clock-jump"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "the wall clocks of some nodes jump by a second to a day, forward or back, and are later reset"
     }
 
@@ -33,8 +33,8 @@ impl Fault for ClockJump {
         cluster.has_movable_clocks()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some(only) = cluster.book.only(self.kind()) else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some(only) = cluster.active_faults.claim_kind(self.kind()) else {
             return Ok(None);
         };
         let leader = cluster.leader_now().await;
@@ -46,13 +46,13 @@ impl Fault for ClockJump {
             let far = JUMPS_S.choose(rng).copied().unwrap_or(1);
             let offset_s = if rng.random_bool(0.5) { far } else { -far };
             cluster.set_clock(*id, offset_s)?;
-            jumps.push(format!("{} by {offset_s:+} s", pick::told(&[*id], leader)));
+            jumps.push(format!("{} by {offset_s:+} s", pick::describe(&[*id], leader)));
         }
         let (cluster, nodes) = (cluster.clone(), ids.clone());
-        Ok(Some(Begun {
+        Ok(Some(ActiveFault {
             what: jumps.join(", "),
             nodes,
-            lasts: pick::between(rng, 1000, 6000),
+            duration: pick::duration_between(rng, 1000, 6000),
             heal: async move {
                 let back = ids.iter().try_for_each(|id| cluster.set_clock(*id, 0));
                 drop(only);

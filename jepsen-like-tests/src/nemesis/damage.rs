@@ -17,10 +17,10 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::book::{Claim, Ends};
-use super::heal::until_ready;
-use super::wish::Wish;
-use super::{Begun, Fault, pick};
+use super::book::{Claim, ExitPolicy};
+use super::heal::restart_until_ready;
+use super::wish::MembershipChange;
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 use crate::http::Call;
 
@@ -38,7 +38,7 @@ impl Fault for BitFlip {
         "bit-flip"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "bits flip in a file of a stopped node: log, table, mark, snapshot or upload; later the node is replaced"
     }
 
@@ -46,7 +46,7 @@ impl Fault for BitFlip {
         replaceable(cluster)
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         begin(cluster, rng, flip).await
     }
 }
@@ -57,7 +57,7 @@ impl Fault for Truncate {
         "truncate"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a file of a stopped node is truncated: log, table, mark, snapshot or upload; later the node is replaced"
     }
 
@@ -65,7 +65,7 @@ impl Fault for Truncate {
         replaceable(cluster)
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         begin(cluster, rng, truncate).await
     }
 }
@@ -79,23 +79,20 @@ pub(super) fn replaceable(cluster: &Cluster) -> Result<(), String> {
 
 /// Picks a node, marks its disk as damaged, and stops it. Returns `None` if no node is available or no more disks may
 /// be damaged.
-pub(super) async fn stop_victim(
-    cluster: &Arc<Cluster>,
-    rng: &mut ChaCha8Rng,
-) -> Result<Option<(pick::Victim, Claim)>> {
-    let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
+pub(super) async fn stop_victim(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<(pick::Victim, Claim)>> {
+    let Some((victim, claim)) = pick::claim_one(cluster, rng, ExitPolicy::Expected).await else {
         return Ok(None);
     };
-    if !cluster.book.damage(victim.id, cluster.ids().len()) {
+    if !cluster.active_faults.try_mark_damaged(victim.id, cluster.ids().len()) {
         return Ok(None);
     }
-    cluster.end(&[victim.id]).await?;
+    cluster.kill_running(&[victim.id]).await?;
     Ok(Some((victim, claim)))
 }
 
 type Damage = fn(&Path, &mut ChaCha8Rng) -> Result<String>;
 
-async fn begin(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, damage: Damage) -> Result<Option<Begun>> {
+async fn begin(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, damage: Damage) -> Result<Option<ActiveFault>> {
     let Some((victim, claim)) = stop_victim(cluster, rng).await? else {
         return Ok(None);
     };
@@ -107,22 +104,24 @@ async fn begin(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, damage: Damage) -> 
     let hit: Vec<&PathBuf> = found.iter().filter(|file| Some(class(file)) == class_hit).collect();
     let Some(file) = hit.choose(rng) else {
         // There is no file to damage, so the node is intact.
-        cluster.book.replaced(id);
+        cluster.active_faults.clear_damage(id);
         cluster.restart(id)?;
-        cluster.book.mend(until_ready(cluster.clone(), claim));
+        cluster
+            .active_faults
+            .spawn_repair(restart_until_ready(cluster.clone(), claim));
         return Ok(None);
     };
     let within = file.strip_prefix(node.data())?.display().to_string();
     let done = format!("{within}: {}", damage(file, rng)?);
     cluster.restart(id)?;
     let cluster = cluster.clone();
-    Ok(Some(Begun {
-        what: format!("{}: {done}", victim.what),
+    Ok(Some(ActiveFault {
+        what: format!("{}: {done}", victim.description),
         nodes: vec![id],
-        lasts: pick::between(rng, 2000, 6000),
+        duration: pick::duration_between(rng, 2000, 6000),
         heal: async move {
             let shared = cluster.clone();
-            cluster.book.mend(replace(shared, claim, done));
+            cluster.active_faults.spawn_repair(replace(shared, claim, done));
             Ok(())
         }
         .boxed(),
@@ -135,14 +134,14 @@ pub(super) async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -
     // Record the finding before anything else can fail.
     if let Some(wrong) = shows_wrong_state(&cluster, id).await {
         let finding = format!("node {id} serves damaged data ({done}): {wrong}");
-        cluster.book.serves_damage(finding);
+        cluster.active_faults.record_served_damage(finding);
     }
-    let change = cluster.book.change().await;
-    if cluster.node(id).process().runs() {
-        cluster.end(&[id]).await?;
+    let change = cluster.active_faults.lock_membership().await;
+    if cluster.node(id).process().is_running() {
+        cluster.kill_running(&[id]).await?;
     }
-    Wish::replace(id).fulfil(&cluster, &change).await?;
-    cluster.book.replaced(id);
+    MembershipChange::replace(id).perform(&cluster, &change).await?;
+    cluster.active_faults.clear_damage(id);
     drop(claim);
     Ok(())
 }

@@ -10,10 +10,10 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::Ends;
-use super::heal::until_ready;
-use super::{Begun, Fault, pick};
-use crate::cluster::{Cluster, Syncs};
+use super::book::ExitPolicy;
+use super::heal::restart_until_ready;
+use super::{ActiveFault, Fault, pick};
+use crate::cluster::{Cluster, SyncCall};
 
 /// How long to wait for the node to exit. A node with data to sync hits the error at once, but an idle one never does.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -26,7 +26,7 @@ impl Fault for FsyncError {
         "fsync-error"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "fdatasync or fsync returns EIO on a node, which must exit"
     }
 
@@ -34,39 +34,41 @@ impl Fault for FsyncError {
         cluster.has_failing_syncs()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, ExitPolicy::Expected).await else {
             return Ok(None);
         };
         let id = victim.id;
         let calls = match rng.random_range(0..4) {
-            0 => vec![Syncs::Fsync],
-            1 => vec![Syncs::Fdatasync, Syncs::Fsync, Syncs::SyncFileRange],
-            _ => vec![Syncs::Fdatasync],
+            0 => vec![SyncCall::Fsync],
+            1 => vec![SyncCall::Fdatasync, SyncCall::Fsync, SyncCall::SyncFileRange],
+            _ => vec![SyncCall::Fdatasync],
         };
         for call in &calls {
             if cluster.fail_syncs(id, *call).is_err() {
                 // The node has just started and does not accept fault commands yet, or it has just exited.
-                cluster.end(&[id]).await?;
-                cluster.book.mend(until_ready(cluster.clone(), claim));
+                cluster.kill_running(&[id]).await?;
+                cluster
+                    .active_faults
+                    .spawn_repair(restart_until_ready(cluster.clone(), claim));
                 return Ok(None);
             }
         }
         let names: Vec<&str> = calls.iter().map(|call| call.name()).collect();
         let cluster = cluster.clone();
-        Ok(Some(Begun {
-            what: format!("{} of {}", names.join(" and "), victim.what),
+        Ok(Some(ActiveFault {
+            what: format!("{} of {}", names.join(" and "), victim.description),
             nodes: vec![id],
-            lasts: pick::between(rng, 500, 3000),
+            duration: pick::duration_between(rng, 500, 3000),
             heal: async move {
                 let (shared, process) = (cluster.clone(), cluster.node(id));
-                cluster.book.mend(async move {
-                    if process.process().runs() {
+                cluster.active_faults.spawn_repair(async move {
+                    if process.process().is_running() {
                         // The node has had nothing to sync, but its next sync would fail. Restart it to clear the
                         // fault.
-                        shared.end(&[id]).await?;
+                        shared.kill_running(&[id]).await?;
                     }
-                    until_ready(shared, claim).await
+                    restart_until_ready(shared, claim).await
                 });
                 Ok(())
             }
@@ -83,7 +85,7 @@ impl Fault for DeadDisk {
         "dead-disk"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "every write to a node's disk returns EIO, and the node must exit; then the disk works again"
     }
 
@@ -91,27 +93,27 @@ impl Fault for DeadDisk {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, ExitPolicy::Expected).await else {
             return Ok(None);
         };
         let id = victim.id;
         cluster.break_disk(id)?;
         let cluster = cluster.clone();
-        Ok(Some(Begun {
-            what: victim.what,
+        Ok(Some(ActiveFault {
+            what: victim.description,
             nodes: vec![id],
-            lasts: pick::between(rng, 500, 3000),
+            duration: pick::duration_between(rng, 500, 3000),
             heal: async move {
                 let shared = cluster.clone();
-                cluster.book.mend(async move {
+                cluster.active_faults.spawn_repair(async move {
                     let node = shared.node(id);
-                    let ended = node.process().wait_end(EXIT_TIMEOUT).await;
-                    if ended.is_err() && node.process().runs() {
-                        shared.end(&[id]).await?;
+                    let ended = node.process().wait_exit(EXIT_TIMEOUT).await;
+                    if ended.is_err() && node.process().is_running() {
+                        shared.kill_running(&[id]).await?;
                     }
                     shared.restore_disks(&[id]).await?;
-                    until_ready(shared, claim).await
+                    restart_until_ready(shared, claim).await
                 });
                 Ok(())
             }

@@ -9,7 +9,7 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Begun, Fault, pick};
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 /// The free space that is left: half of the product's low-water mark. New writes are refused, but writes in flight
@@ -24,7 +24,7 @@ impl Fault for DiskFull {
         "disk-full"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "the disk of the leader, of a majority or of all nodes has too little space for writes"
     }
 
@@ -32,20 +32,20 @@ impl Fault for DiskFull {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some(only) = cluster.book.only(self.kind()) else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some(only) = cluster.active_faults.claim_kind(self.kind()) else {
             return Ok(None);
         };
         let leader = cluster.leader_now().await;
         // Skip claimed nodes, because their file system may be frozen or unmounted.
-        let mut free = cluster.book.unclaimed(cluster.ids());
+        let mut free = cluster.active_faults.unclaimed(cluster.ids());
         free.shuffle(rng);
         match leader.filter(|leader| free.contains(leader) && rng.random_bool(0.4)) {
             Some(leader) => free = vec![leader],
             None if rng.random_bool(0.5) => free.truncate(cluster.ids().len() / 2 + 1),
             None => {}
         }
-        let Some(claim) = cluster.book.claim(&free, super::book::Ends::AreDefects) else {
+        let Some(claim) = cluster.active_faults.claim(&free, super::book::ExitPolicy::Forbidden) else {
             return Ok(None);
         };
         for id in &free {
@@ -54,20 +54,20 @@ impl Fault for DiskFull {
         // Once the disks are full, other faults may kill these nodes or cut their power.
         drop(claim);
         let (cluster, ids) = (cluster.clone(), free.clone());
-        Ok(Some(Begun {
-            what: pick::told(&free, leader),
+        Ok(Some(ActiveFault {
+            what: pick::describe(&free, leader),
             nodes: free,
-            lasts: pick::between(rng, 2000, 5000),
+            duration: pick::duration_between(rng, 2000, 5000),
             heal: async move {
                 let shared = cluster.clone();
                 // Free the space in the background, because deleting blocks while another fault has frozen the file
                 // system.
                 let made = tokio::task::spawn_blocking(move || {
-                    let made = ids.iter().try_for_each(|id| shared.make_room(*id));
+                    let made = ids.iter().try_for_each(|id| shared.free_disk_space(*id));
                     drop(only);
                     made
                 });
-                cluster.book.mend(async move { made.await? });
+                cluster.active_faults.spawn_repair(async move { made.await? });
                 Ok(())
             }
             .boxed(),

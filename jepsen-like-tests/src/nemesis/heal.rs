@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 
-use super::book::{Book, Claim};
-use super::wish::Wish;
-use crate::cluster::{Cluster, NameServer};
-use crate::wait::Patience;
+use super::book::{Claim, FaultRegistry};
+use super::wish::MembershipChange;
+use crate::cluster::{Cluster, NameServerState};
+use crate::wait::Deadline;
 
 /// How long to wait for a node to become ready after its disk works again. A node that is going to exit does so within
 /// this time. A node that another fault has cut off is not waited for any longer.
@@ -31,9 +31,9 @@ const DOCUMENTED_EXITS: [&str; 1] = ["the disk hangs, and nobody has taken leade
 /// repairs remain. A failed repair does not stop the others. All such failures are reported at the end.
 pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
     check_for_exits(cluster);
-    cluster.mend_network()?;
+    cluster.repair_network()?;
     if cluster.has_named_peers().is_ok() {
-        cluster.set_name_server(NameServer::After(Duration::ZERO))?;
+        cluster.set_name_server(NameServerState::After(Duration::ZERO))?;
     }
     for id in cluster.ids() {
         if cluster.is_isolated().is_ok() {
@@ -44,15 +44,15 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
         }
         // A removed node exits on its own, possibly between these checks.
         if let Some(node) = cluster.find(id)
-            && node.process().runs()
+            && node.process().is_running()
             && let Err(error) = cluster.resume(id)
-            && node.process().runs()
+            && node.process().is_running()
         {
             return Err(error);
         }
     }
     let mut failures = Vec::new();
-    let mended = tokio::time::timeout(REPAIR_TIMEOUT, repairs(&cluster.book, &mut failures)).await;
+    let mended = tokio::time::timeout(REPAIR_TIMEOUT, repairs(&cluster.active_faults, &mut failures)).await;
     if mended.is_err() {
         failures.push(format!("nodes were not repaired within {REPAIR_TIMEOUT:?}"));
     }
@@ -65,10 +65,10 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
 }
 
 /// Waits for all background repairs, and adds their errors to `failures`.
-async fn repairs(book: &Book, failures: &mut Vec<String>) {
+async fn repairs(book: &FaultRegistry, failures: &mut Vec<String>) {
     // A repair may start another one.
     loop {
-        let mut repairs = book.take_mends();
+        let mut repairs = book.take_repairs();
         if repairs.is_empty() {
             return;
         }
@@ -86,16 +86,16 @@ async fn repairs(book: &Book, failures: &mut Vec<String>) {
 async fn restart_and_replace(cluster: &Arc<Cluster>) -> Result<()> {
     for id in cluster.ids() {
         if cluster.is_isolated().is_ok() {
-            cluster.make_room(id)?;
+            cluster.free_disk_space(id)?;
         }
-        if !cluster.node(id).process().runs() {
+        if !cluster.node(id).process().is_running() {
             cluster.restart(id)?;
         }
     }
-    for id in cluster.book.damaged() {
-        let change = cluster.book.change().await;
-        Wish::replace(id).fulfil(cluster, &change).await?;
-        cluster.book.replaced(id);
+    for id in cluster.active_faults.damaged() {
+        let change = cluster.active_faults.lock_membership().await;
+        MembershipChange::replace(id).perform(cluster, &change).await?;
+        cluster.active_faults.clear_damage(id);
     }
     all_ready(cluster).await?;
     cluster.leader().await?;
@@ -104,9 +104,9 @@ async fn restart_and_replace(cluster: &Arc<Cluster>) -> Result<()> {
 
 async fn all_ready(cluster: &Cluster) -> Result<()> {
     let ids = cluster.ids();
-    let patience = Patience::new("all nodes are ready", ALL_READY_WITHIN);
+    let patience = Deadline::new("all nodes are ready", ALL_READY_WITHIN);
     for id in &ids {
-        while cluster.node(*id).process().runs() {
+        while cluster.node(*id).process().is_running() {
             match cluster.is_ready(*id).await {
                 Ok(()) => break,
                 Err(why) => patience.again(why).await?,
@@ -127,23 +127,23 @@ async fn all_ready(cluster: &Cluster) -> Result<()> {
 
 /// Returns a description of each unexpected exit (with the end of the node's log), panic, and case of serving damaged
 /// data. Findings accumulate across calls. Call this periodically during a run and once at its end.
-pub fn unexpected_ends(cluster: &Cluster) -> Vec<String> {
+pub fn unexpected_exits(cluster: &Cluster) -> Vec<String> {
     check_for_exits(cluster);
-    for (id, node) in cluster.all_known() {
-        cluster.book.look_for_panics(id, node.process());
+    for (id, node) in cluster.all_nodes() {
+        cluster.active_faults.scan_for_panics(id, node.process());
     }
-    cluster.book.unexpected()
+    cluster.active_faults.unexpected()
 }
 
 fn check_for_exits(cluster: &Cluster) {
-    cluster.ids().into_iter().for_each(|id| look_for_end(cluster, id));
+    cluster.ids().into_iter().for_each(|id| check_for_exit(cluster, id));
 }
 
 /// Records an unexpected exit if the node has exited and no fault explains that.
-pub(super) fn look_for_end(cluster: &Cluster, id: u64) {
+pub(super) fn check_for_exit(cluster: &Cluster, id: u64) {
     let Some(node) = cluster.find(id) else { return };
     let Some(status) = node.process().ended() else { return };
-    cluster.book.ended(id, || {
+    cluster.active_faults.record_exit(id, || {
         let log = node.process().log_tail(TAIL_BYTES);
         // Check again, because a fault may have restarted the node since the first check.
         let gone = node.process().ended().is_some() && !DOCUMENTED_EXITS.iter().any(|said| log.contains(said));
@@ -153,11 +153,11 @@ pub(super) fn look_for_end(cluster: &Cluster, id: u64) {
 
 /// Restarts the claimed nodes whenever they exit, until they are ready or the time-out passes. Then releases the claim,
 /// which must be one that expects exits.
-pub(super) async fn until_ready(cluster: Arc<Cluster>, claim: Claim) -> Result<()> {
+pub(super) async fn restart_until_ready(cluster: Arc<Cluster>, claim: Claim) -> Result<()> {
     for id in claim.ids() {
         // A time-out is not an error, because other faults may keep the node from becoming ready. A node that cannot
         // start is detected later, when everything is healed.
-        let patience = Patience::new("the node is ready", READY_WITHIN);
+        let patience = Deadline::new("the node is ready", READY_WITHIN);
         loop {
             if cluster.node(*id).process().ended().is_some() {
                 cluster.restart(*id)?;
@@ -178,7 +178,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_failed_repair_does_not_stop_the_others() {
-        let book = Book::default();
+        let book = FaultRegistry::default();
         let (finished, mut seen) = tokio::sync::mpsc::unbounded_channel();
         let (failed, has_failed) = tokio::sync::oneshot::channel();
         let failing = async move {
@@ -189,11 +189,11 @@ mod tests {
         let other = async move {
             has_failed.await?;
             // `repairs` picks this task up in its next round, after it has recorded the first failure.
-            following.mend(async move { Ok(finished.send("done")?) });
+            following.spawn_repair(async move { Ok(finished.send("done")?) });
             Ok(())
         };
-        book.mend(failing);
-        book.mend(other);
+        book.spawn_repair(failing);
+        book.spawn_repair(other);
         let mut failures = Vec::new();
         repairs(&book, &mut failures).await;
         assert_eq!(failures, ["no node can be had"]);

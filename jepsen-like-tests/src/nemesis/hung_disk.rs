@@ -7,9 +7,9 @@ use async_trait::async_trait;
 use futures::FutureExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::Ends;
-use super::heal::until_ready;
-use super::{Begun, Fault, pick};
+use super::book::ExitPolicy;
+use super::heal::restart_until_ready;
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 pub(super) struct HungDisk;
@@ -20,7 +20,7 @@ impl Fault for HungDisk {
         "hung-disk"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "writes to a node's disk hang for a few seconds"
     }
 
@@ -28,20 +28,22 @@ impl Fault for HungDisk {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, ExitPolicy::Expected).await else {
             return Ok(None);
         };
         let id = victim.id;
         cluster.freeze_disk(id)?;
         let cluster = cluster.clone();
-        Ok(Some(Begun {
-            what: victim.what,
+        Ok(Some(ActiveFault {
+            what: victim.description,
             nodes: vec![id],
-            lasts: pick::between(rng, 1000, 5000),
+            duration: pick::duration_between(rng, 1000, 5000),
             heal: async move {
                 cluster.thaw_disk(id)?;
-                cluster.book.mend(until_ready(cluster.clone(), claim));
+                cluster
+                    .active_faults
+                    .spawn_repair(restart_until_ready(cluster.clone(), claim));
                 Ok(())
             }
             .boxed(),

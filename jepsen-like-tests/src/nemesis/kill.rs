@@ -8,8 +8,8 @@ use async_trait::async_trait;
 use futures::FutureExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::{Claim, Ends};
-use super::{Begun, Fault, pick};
+use super::book::{Claim, ExitPolicy};
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 pub(super) struct Kill;
@@ -20,20 +20,20 @@ impl Fault for Kill {
         "kill"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "kill -9 of the leader, a follower, any node or a minority"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victims, claim)) = pick::claim_some(cluster, rng, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some((victims, claim)) = pick::claim_some(cluster, rng, ExitPolicy::Expected).await else {
             return Ok(None);
         };
-        cluster.end(&victims.ids).await?;
-        Ok(Some(ended(
+        cluster.kill_running(&victims.ids).await?;
+        Ok(Some(killed(
             cluster,
-            victims.what,
+            victims.description,
             claim,
-            pick::between(rng, 100, 3000),
+            pick::duration_between(rng, 100, 3000),
         )))
     }
 }
@@ -46,28 +46,33 @@ impl Fault for KillAll {
         "kill-all"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "kill -9 of all nodes at the same moment"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let ids = cluster.ids();
-        let Some(claim) = cluster.book.claim(&ids, Ends::AreMeant) else {
+        let Some(claim) = cluster.active_faults.claim(&ids, ExitPolicy::Expected) else {
             return Ok(None);
         };
-        cluster.end(&ids).await?;
+        cluster.kill_running(&ids).await?;
         let all = "all nodes".to_owned();
-        Ok(Some(ended(cluster, all, claim, pick::between(rng, 100, 1000))))
+        Ok(Some(killed(
+            cluster,
+            all,
+            claim,
+            pick::duration_between(rng, 100, 1000),
+        )))
     }
 }
 
 /// Returns the fault for claimed nodes whose processes were killed. Healing it restarts them and releases the claim.
-pub(super) fn ended(cluster: &Arc<Cluster>, what: String, claim: Claim, lasts: Duration) -> Begun {
+pub(super) fn killed(cluster: &Arc<Cluster>, what: String, claim: Claim, lasts: Duration) -> ActiveFault {
     let cluster = cluster.clone();
-    Begun {
+    ActiveFault {
         what,
         nodes: claim.ids().to_vec(),
-        lasts,
+        duration: lasts,
         heal: async move { claim.ids().iter().try_for_each(|id| cluster.restart(*id)) }.boxed(),
     }
 }

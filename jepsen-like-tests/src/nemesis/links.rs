@@ -9,8 +9,8 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Begun, Fault, pick};
-use crate::cluster::{Cluster, Weather};
+use super::{ActiveFault, Fault, pick};
+use crate::cluster::{Cluster, Impairment};
 
 /// The registry key that the delay and corruption faults share, so that only one of them is active at a time.
 const LINK_QUALITY: &str = "weather";
@@ -25,7 +25,7 @@ impl Fault for SlowNetwork {
         "slow-network"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "all links, or those of some nodes, are delayed by up to 200 ms, and connections overtake each other"
     }
 
@@ -33,11 +33,11 @@ impl Fault for SlowNetwork {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let most = rng.random_range(10..=200);
-        let weather = Weather {
+        let weather = Impairment {
             delay: Duration::from_millis(most / 4)..Duration::from_millis(most),
-            ..Weather::default()
+            ..Impairment::default()
         };
         degrade_links(cluster, rng, &weather, &format!("up to {most} ms late")).await
     }
@@ -52,7 +52,7 @@ impl Fault for CorruptBytes {
         "corrupt-bytes"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "single bits are flipped on all links, or on those of some nodes"
     }
 
@@ -60,11 +60,11 @@ impl Fault for CorruptBytes {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let pieces = rng.random_range(5..=200);
-        let weather = Weather {
+        let weather = Impairment {
             corrupt: 1.0 / f64::from(pieces),
-            ..Weather::default()
+            ..Impairment::default()
         };
         degrade_links(cluster, rng, &weather, &format!("one chunk in {pieces}")).await
     }
@@ -73,23 +73,23 @@ impl Fault for CorruptBytes {
 async fn degrade_links(
     cluster: &Arc<Cluster>,
     rng: &mut ChaCha8Rng,
-    weather: &Weather,
+    weather: &Impairment,
     how: &str,
-) -> Result<Option<Begun>> {
-    let Some(only) = cluster.book.only(LINK_QUALITY) else {
+) -> Result<Option<ActiveFault>> {
+    let Some(only) = cluster.active_faults.claim_kind(LINK_QUALITY) else {
         return Ok(None);
     };
     let victims = pick::all_or_some(cluster, rng, "all nodes").await;
     for (from, to) in links_of(cluster, &victims.ids) {
-        cluster.network().set_weather(from, to, weather.clone());
+        cluster.network().set_link_quality(from, to, weather.clone());
     }
     let cluster = cluster.clone();
-    Ok(Some(Begun {
-        what: format!("the links of {}: {how}", victims.what),
+    Ok(Some(ActiveFault {
+        what: format!("the links of {}: {how}", victims.description),
         nodes: victims.ids,
-        lasts: pick::between(rng, 1000, 5000),
+        duration: pick::duration_between(rng, 1000, 5000),
         heal: async move {
-            cluster.network().clear_up();
+            cluster.network().reset_link_quality();
             drop(only);
             Ok(())
         }
@@ -113,7 +113,7 @@ impl Fault for ResetConnections {
         "reset-connections"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "connections between nodes are reset at both ends, even in the middle of a transfer"
     }
 
@@ -121,11 +121,14 @@ impl Fault for ResetConnections {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let victims = pick::all_or_some(cluster, rng, "all nodes").await;
         for (from, to) in links_of(cluster, &victims.ids) {
             cluster.network().reset(from, to);
         }
-        Ok(Some(Begun::over(format!("links of {}", victims.what), victims.ids)))
+        Ok(Some(ActiveFault::instantaneous(
+            format!("links of {}", victims.description),
+            victims.ids,
+        )))
     }
 }

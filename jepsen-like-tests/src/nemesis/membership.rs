@@ -10,9 +10,9 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::Ends;
-use super::wish::Wish;
-use super::{Begun, Fault, pick};
+use super::book::ExitPolicy;
+use super::wish::MembershipChange;
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 pub(super) struct Membership;
@@ -31,7 +31,7 @@ impl Fault for Membership {
         "membership"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a node is added and one removed, in either order, or one replaced in one change"
     }
 
@@ -42,12 +42,12 @@ impl Fault for Membership {
         }
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some(change) = cluster.book.try_change() else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some(change) = cluster.active_faults.try_lock_membership() else {
             return Ok(None);
         };
         // The node exits on its own once it has been removed.
-        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, ExitPolicy::Expected).await else {
             return Ok(None);
         };
         let old = victim.id;
@@ -56,32 +56,32 @@ impl Fault for Membership {
             .unwrap_or(&Procedure::Replace);
         let dead = matches!(how, Procedure::Replace) && rng.random_bool(0.5);
         if dead {
-            cluster.end(&[old]).await?;
+            cluster.kill_running(&[old]).await?;
         }
         let changed = cluster.clone();
-        cluster.book.mend(async move {
-            let steps: &[Wish] = match how {
-                Procedure::AddThenRemove => &[Wish::add(), Wish::remove(old)],
-                Procedure::RemoveThenAdd => &[Wish::remove(old), Wish::add()],
-                Procedure::Replace => &[Wish::replace(old)],
+        cluster.active_faults.spawn_repair(async move {
+            let steps: &[MembershipChange] = match how {
+                Procedure::AddThenRemove => &[MembershipChange::add(), MembershipChange::remove(old)],
+                Procedure::RemoveThenAdd => &[MembershipChange::remove(old), MembershipChange::add()],
+                Procedure::Replace => &[MembershipChange::replace(old)],
             };
             // Hold the lock across all steps, because between them the cluster has the wrong size.
             for wish in steps {
-                wish.fulfil(&changed, &change).await?;
+                wish.perform(&changed, &change).await?;
             }
             drop((change, claim));
             Ok(())
         });
-        Ok(Some(Begun {
+        Ok(Some(ActiveFault {
             what: match how {
-                Procedure::AddThenRemove => format!("add a node, then remove {}", victim.what),
-                Procedure::RemoveThenAdd => format!("remove {}, then add a node", victim.what),
-                Procedure::Replace if dead => format!("replace {} (killed first)", victim.what),
-                Procedure::Replace => format!("replace {} (still running)", victim.what),
+                Procedure::AddThenRemove => format!("add a node, then remove {}", victim.description),
+                Procedure::RemoveThenAdd => format!("remove {}, then add a node", victim.description),
+                Procedure::Replace if dead => format!("replace {} (killed first)", victim.description),
+                Procedure::Replace => format!("replace {} (still running)", victim.description),
             },
             nodes: vec![old],
             // The change continues in the background, and no other change starts until it is done.
-            lasts: pick::between(rng, 1000, 3000),
+            duration: pick::duration_between(rng, 1000, 3000),
             heal: async { Ok(()) }.boxed(),
         }))
     }

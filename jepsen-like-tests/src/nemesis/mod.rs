@@ -1,7 +1,7 @@
 //! The faults that can be injected into a cluster. Each one is started, lasts for a while, and is healed.
 //!
 //! Each file holds one family of faults. Faults can overlap, so each one first claims its nodes in the cluster's
-//! [`Book`]. This keeps two faults from acting on the same process, and limits damaged disks to a minority.
+//! [`FaultRegistry`]. This keeps two faults from acting on the same process, and limits damaged disks to a minority.
 //! [`heal_all`] cleans up after all faults.
 
 mod book;
@@ -33,29 +33,29 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use rand_chacha::ChaCha8Rng;
 
-pub use self::book::Book;
-pub use self::heal::{heal_all, unexpected_ends};
+pub use self::book::FaultRegistry;
+pub use self::heal::{heal_all, unexpected_exits};
 use crate::cluster::Cluster;
 
 /// A fault that has been injected.
-pub struct Begun {
+pub struct ActiveFault {
     /// A description for reports and the history, for example `node 2, which leads`.
     pub what: String,
     pub nodes: Vec<u64>,
     /// The time until the fault should be healed. Zero for an instantaneous fault.
-    pub lasts: Duration,
+    pub duration: Duration,
     /// A future that ends the fault, without waiting for the nodes to recover. Slower repairs continue in the
     /// background, and [`heal_all`] waits for them.
     pub heal: BoxFuture<'static, Result<()>>,
 }
 
-impl Begun {
+impl ActiveFault {
     /// Returns an instantaneous fault, which needs no healing.
-    fn over(what: String, nodes: Vec<u64>) -> Self {
+    fn instantaneous(what: String, nodes: Vec<u64>) -> Self {
         Self {
             what,
             nodes,
-            lasts: Duration::ZERO,
+            duration: Duration::ZERO,
             heal: async { Ok(()) }.boxed(),
         }
     }
@@ -67,7 +67,7 @@ pub trait Fault: Send + Sync {
     fn kind(&self) -> &'static str;
 
     /// Returns a one-line description of the fault.
-    fn about(&self) -> &'static str;
+    fn description(&self) -> &'static str;
 
     /// Returns an error with the reason if the fault cannot be injected on this machine or cluster.
     fn permitted(&self, _cluster: &Cluster) -> Result<(), String> {
@@ -76,7 +76,7 @@ pub trait Fault: Send + Sync {
 
     /// Injects the fault, using `rng` for all random choices. Returns `None` if other active faults rule it out at the
     /// moment: a majority must remain able to recover, and acknowledged data must stay on a majority of disks.
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>>;
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>>;
 }
 
 /// Returns all kinds of faults, roughly starting with those that need the least from the machine.

@@ -8,7 +8,7 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Begun, Fault, pick};
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 pub(super) struct PacketLoss;
@@ -19,7 +19,7 @@ impl Fault for PacketLoss {
         "packet-loss"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "5 to 40 % of the packets to some or all nodes are dropped"
     }
 
@@ -27,7 +27,7 @@ impl Fault for PacketLoss {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let victims = pick::all_or_some(cluster, rng, "all nodes").await;
         let percent = rng.random_range(5..=40);
         let share = f64::from(percent) / 100.0;
@@ -35,11 +35,11 @@ impl Fault for PacketLoss {
             cluster.lose_packets(*id, share)?;
         }
         let (cluster, ids) = (cluster.clone(), victims.ids.clone());
-        Ok(Some(Begun {
-            what: format!("{percent} % of the packets to {}", victims.what),
+        Ok(Some(ActiveFault {
+            what: format!("{percent} % of the packets to {}", victims.description),
             nodes: victims.ids,
-            lasts: pick::between(rng, 1000, 5000),
-            heal: async move { ids.iter().try_for_each(|id| cluster.keep_packets(*id, share)) }.boxed(),
+            duration: pick::duration_between(rng, 1000, 5000),
+            heal: async move { ids.iter().try_for_each(|id| cluster.stop_packet_loss(*id, share)) }.boxed(),
         }))
     }
 }
@@ -52,7 +52,7 @@ impl Fault for LeaderFromClients {
         "leader-from-clients"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "the leader is cut off from clients, not from its peers"
     }
 
@@ -60,17 +60,17 @@ impl Fault for LeaderFromClients {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let Some(leader) = cluster.leader_now().await else {
             return Ok(None);
         };
         cluster.cut_clients(leader)?;
         let cluster = cluster.clone();
-        Ok(Some(Begun {
+        Ok(Some(ActiveFault {
             what: format!("node {leader}, which leads"),
             nodes: vec![leader],
-            lasts: pick::between(rng, 1000, 4000),
-            heal: async move { cluster.mend_clients(leader) }.boxed(),
+            duration: pick::duration_between(rng, 1000, 4000),
+            heal: async move { cluster.reconnect_clients(leader) }.boxed(),
         }))
     }
 }

@@ -10,7 +10,7 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Begun, Fault, pick};
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 /// The pattern of links that a partition cuts.
@@ -42,7 +42,7 @@ impl Fault for Partition {
         }
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         match self.0 {
             Shape::Halves => "a minority and a majority are cut off from each other",
             Shape::Ring => "each node reaches only its two neighbours",
@@ -60,7 +60,7 @@ impl Fault for Partition {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let leader = cluster.leader_now().await;
         let mut ids = cluster.ids();
         ids.shuffle(rng);
@@ -72,11 +72,11 @@ impl Fault for Partition {
         }
         let nodes: std::collections::BTreeSet<u64> = cuts.iter().flat_map(|(from, to)| [*from, *to]).collect();
         let cluster = cluster.clone();
-        Ok(Some(Begun {
-            what: told(self.0, &ids, leader, &cuts),
+        Ok(Some(ActiveFault {
+            what: describe(self.0, &ids, leader, &cuts),
             nodes: nodes.into_iter().collect(),
-            lasts: pick::between(rng, 1000, 5000),
-            heal: async move { cuts.iter().try_for_each(|(from, to)| cluster.mend_link(*from, *to)) }.boxed(),
+            duration: pick::duration_between(rng, 1000, 5000),
+            heal: async move { cuts.iter().try_for_each(|(from, to)| cluster.repair_link(*from, *to)) }.boxed(),
         }))
     }
 }
@@ -125,7 +125,7 @@ fn cuts(shape: Shape, ids: &[u64], leader: Option<u64>, rng: &mut ChaCha8Rng) ->
     (!cuts.is_empty()).then_some(cuts)
 }
 
-fn told(shape: Shape, ids: &[u64], leader: Option<u64>, cuts: &[(u64, u64)]) -> String {
+fn describe(shape: Shape, ids: &[u64], leader: Option<u64>, cuts: &[(u64, u64)]) -> String {
     match shape {
         Shape::Halves => {
             let minority = (ids.len().saturating_sub(1) / 2).max(1);
@@ -133,15 +133,19 @@ fn told(shape: Shape, ids: &[u64], leader: Option<u64>, cuts: &[(u64, u64)]) -> 
             format!("{few:?} from {many:?}")
         }
         Shape::Ring => format!("the ring {ids:?}"),
-        Shape::Bridge => format!("node {} reaches all, {:?} and the rest are cut off from each other", ids[0], {
-            let halves = &ids[1..];
-            &halves[..halves.len() / 2]
-        }),
+        Shape::Bridge => format!(
+            "node {} reaches all, {:?} and the rest are cut off from each other",
+            ids[0],
+            {
+                let halves = &ids[1..];
+                &halves[..halves.len() / 2]
+            }
+        ),
         Shape::OneWay => {
             let pairs: Vec<String> = cuts.iter().map(|(from, to)| format!("{from}→{to}")).collect();
             pairs.join(" ")
         }
-        Shape::Leader => pick::told(&leader.into_iter().collect::<Vec<_>>(), leader),
+        Shape::Leader => pick::describe(&leader.into_iter().collect::<Vec<_>>(), leader),
     }
 }
 

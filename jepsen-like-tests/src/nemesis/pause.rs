@@ -9,8 +9,8 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::Ends;
-use super::{Begun, Fault, pick};
+use super::book::ExitPolicy;
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 pub(super) struct Pause;
@@ -21,12 +21,12 @@ impl Fault for Pause {
         "pause"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "SIGSTOP for longer than an election takes, and often longer than a lock ttl of 2 s"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victims, claim)) = pick::claim_some(cluster, rng, Ends::AreDefects).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some((victims, claim)) = pick::claim_some(cluster, rng, ExitPolicy::Forbidden).await else {
             return Ok(None);
         };
         for (at, id) in victims.ids.iter().enumerate() {
@@ -38,15 +38,18 @@ impl Fault for Pause {
             return Err(error);
         }
         let cluster = cluster.clone();
-        Ok(Some(Begun {
-            what: victims.what,
+        Ok(Some(ActiveFault {
+            what: victims.description,
             nodes: victims.ids,
-            lasts: match rng.random_bool(0.4) {
-                true => pick::between(rng, 2500, 4500),
-                false => pick::between(rng, 700, 2000),
+            duration: match rng.random_bool(0.4) {
+                true => pick::duration_between(rng, 2500, 4500),
+                false => pick::duration_between(rng, 700, 2000),
             },
             heal: async move {
-                let running = claim.ids().iter().filter(|id| cluster.node(**id).process().runs());
+                let running = claim
+                    .ids()
+                    .iter()
+                    .filter(|id| cluster.node(**id).process().is_running());
                 running.into_iter().try_for_each(|id| cluster.resume(*id))
             }
             .boxed(),

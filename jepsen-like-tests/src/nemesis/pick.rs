@@ -7,7 +7,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::book::{Claim, Ends};
+use super::book::{Claim, ExitPolicy};
 use crate::cluster::Cluster;
 
 /// The probability of breaking another node when the largest possible minority is already broken.
@@ -17,14 +17,14 @@ const BEYOND_MINORITY_PROBABILITY: f64 = 0.25;
 #[derive(Debug, Clone)]
 pub(super) struct Victim {
     pub(super) id: u64,
-    pub(super) what: String,
+    pub(super) description: String,
 }
 
 /// The nodes that a fault affects, with a description for reports.
 #[derive(Debug, Clone)]
 pub(super) struct Victims {
     pub(super) ids: Vec<u64>,
-    pub(super) what: String,
+    pub(super) description: String,
 }
 
 /// Picks the leader, a follower, any one node, or a minority from `free`. Returns `None` if `free` has no node of the
@@ -48,7 +48,7 @@ pub(super) async fn some(cluster: &Cluster, free: &[u64], rng: &mut ChaCha8Rng) 
         }
     };
     (!ids.is_empty()).then(|| Victims {
-        what: told(&ids, leader),
+        description: describe(&ids, leader),
         ids,
     })
 }
@@ -62,22 +62,30 @@ pub(super) async fn one(cluster: &Cluster, free: &[u64], rng: &mut ChaCha8Rng) -
         None => *free.choose(rng)?,
     };
     Some(Victim {
-        what: told(&[id], leader),
+        description: describe(&[id], leader),
         id,
     })
 }
 
 /// Picks unclaimed nodes as [`some`] does, and claims them.
-pub(super) async fn claim_some(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ends: Ends) -> Option<(Victims, Claim)> {
+pub(super) async fn claim_some(
+    cluster: &Arc<Cluster>,
+    rng: &mut ChaCha8Rng,
+    ends: ExitPolicy,
+) -> Option<(Victims, Claim)> {
     let victims = some(cluster, &free(cluster, rng), rng).await?;
-    let claim = cluster.book.claim(&victims.ids, ends)?;
+    let claim = cluster.active_faults.claim(&victims.ids, ends)?;
     Some((victims, claim))
 }
 
 /// Like [`claim_some`], but picks a single node.
-pub(super) async fn claim_one(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ends: Ends) -> Option<(Victim, Claim)> {
+pub(super) async fn claim_one(
+    cluster: &Arc<Cluster>,
+    rng: &mut ChaCha8Rng,
+    ends: ExitPolicy,
+) -> Option<(Victim, Claim)> {
     let victim = one(cluster, &free(cluster, rng), rng).await?;
-    let claim = cluster.book.claim(&[victim.id], ends)?;
+    let claim = cluster.active_faults.claim(&[victim.id], ends)?;
     Some((victim, claim))
 }
 
@@ -89,13 +97,13 @@ pub(super) async fn all_or_some(cluster: &Cluster, rng: &mut ChaCha8Rng, all: &s
         false => some(cluster, &ids, rng).await,
     };
     some.unwrap_or(Victims {
-        what: all.to_owned(),
+        description: all.to_owned(),
         ids,
     })
 }
 
 /// Describes the nodes, for example `node 2, which leads and node 3`.
-pub(super) fn told(ids: &[u64], leader: Option<u64>) -> String {
+pub(super) fn describe(ids: &[u64], leader: Option<u64>) -> String {
     let words: Vec<String> = ids
         .iter()
         .map(|id| match Some(*id) == leader {
@@ -107,7 +115,7 @@ pub(super) fn told(ids: &[u64], leader: Option<u64>) -> String {
 }
 
 /// Returns a random duration between the two bounds, inclusive.
-pub(super) fn between(rng: &mut ChaCha8Rng, least_ms: u64, most_ms: u64) -> Duration {
+pub(super) fn duration_between(rng: &mut ChaCha8Rng, least_ms: u64, most_ms: u64) -> Duration {
     Duration::from_millis(rng.random_range(least_ms..=most_ms))
 }
 
@@ -116,11 +124,11 @@ pub(super) fn between(rng: &mut ChaCha8Rng, least_ms: u64, most_ms: u64) -> Dura
 pub(super) fn free(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Vec<u64> {
     let all = cluster.ids();
     let minority = (all.len().saturating_sub(1)) / 2;
-    let mut free = cluster.book.unclaimed(all.clone());
+    let mut free = cluster.active_faults.unclaimed(all.clone());
     let broken = all.len() - free.len();
     if broken >= minority && !rng.random_bool(BEYOND_MINORITY_PROBABILITY) {
         return Vec::new();
     }
-    free.retain(|id| cluster.find(*id).is_some_and(|node| node.process().runs()));
+    free.retain(|id| cluster.find(*id).is_some_and(|node| node.process().is_running()));
     free
 }

@@ -6,9 +6,9 @@ use anyhow::Result;
 use async_trait::async_trait;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::Ends;
-use super::kill::ended;
-use super::{Begun, Fault, pick};
+use super::book::ExitPolicy;
+use super::kill::killed;
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
 pub(super) struct Power;
@@ -19,7 +19,7 @@ impl Fault for Power {
         "power"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "power loss of a node: its unsynced writes are lost"
     }
 
@@ -27,9 +27,9 @@ impl Fault for Power {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         match pick::one(cluster, &pick::free(cluster, rng), rng).await {
-            Some(victim) => cut(cluster, rng, vec![victim.id], victim.what).await,
+            Some(victim) => cut(cluster, rng, vec![victim.id], victim.description).await,
             None => Ok(None),
         }
     }
@@ -43,7 +43,7 @@ impl Fault for PowerAll {
         "power-all"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "power loss of all nodes at the same moment"
     }
 
@@ -51,15 +51,20 @@ impl Fault for PowerAll {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         cut(cluster, rng, cluster.ids(), "all nodes".to_owned()).await
     }
 }
 
-async fn cut(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ids: Vec<u64>, what: String) -> Result<Option<Begun>> {
-    let Some(claim) = cluster.book.claim(&ids, Ends::AreMeant) else {
+async fn cut(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ids: Vec<u64>, what: String) -> Result<Option<ActiveFault>> {
+    let Some(claim) = cluster.active_faults.claim(&ids, ExitPolicy::Expected) else {
         return Ok(None);
     };
     cluster.cut_power(&ids).await?;
-    Ok(Some(ended(cluster, what, claim, pick::between(rng, 100, 2000))))
+    Ok(Some(killed(
+        cluster,
+        what,
+        claim,
+        pick::duration_between(rng, 100, 2000),
+    )))
 }

@@ -11,7 +11,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use super::{Begun, Fault};
+use super::{ActiveFault, Fault};
 use crate::cluster::Cluster;
 use crate::http::Call;
 
@@ -26,11 +26,11 @@ impl Fault for Snapshot {
         "snapshot"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "some nodes take a snapshot and purge their logs"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let mut ids = cluster.ids();
         ids.shuffle(rng);
         ids.truncate(rng.random_range(1..=ids.len()));
@@ -42,7 +42,7 @@ impl Fault for Snapshot {
                 taken.push(id);
             }
         }
-        Ok((!taken.is_empty()).then(|| Begun::over(format!("of nodes {taken:?}"), taken)))
+        Ok((!taken.is_empty()).then(|| ActiveFault::instantaneous(format!("of nodes {taken:?}"), taken)))
     }
 }
 
@@ -54,11 +54,11 @@ impl Fault for Transfer {
         "transfer"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "leadership is handed over, to any other node"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let ids = cluster.ids();
         let Some(leader) = cluster.leader_now().await else {
             return Ok(None);
@@ -79,6 +79,6 @@ impl Fault for Transfer {
             "from node {leader} to node {to}, requested via node {via}: {}",
             answer.status
         );
-        Ok(Some(Begun::over(what, vec![leader, *to])))
+        Ok(Some(ActiveFault::instantaneous(what, vec![leader, *to])))
     }
 }

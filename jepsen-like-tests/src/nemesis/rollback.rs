@@ -15,11 +15,11 @@ use rand_chacha::ChaCha8Rng;
 
 use super::book::Claim;
 use super::damage::{replace, replaceable, stop_victim};
-use super::heal::until_ready;
-use super::{Begun, Fault, pick};
+use super::heal::restart_until_ready;
+use super::{ActiveFault, Fault, pick};
 use crate::cluster::{Cluster, node_of};
 use crate::http::Call;
-use crate::wait::Patience;
+use crate::wait::Deadline;
 
 /// The time-out for the other nodes to store the node's progress. If other faults prevent that, the copy is not
 /// restored.
@@ -37,7 +37,7 @@ impl Fault for Rollback {
         "rollback"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a node's directory is restored from an older copy; later the node is replaced"
     }
 
@@ -45,7 +45,7 @@ impl Fault for Rollback {
         replaceable(cluster)
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let Some((victim, claim)) = stop_victim(cluster, rng).await? else {
             return Ok(None);
         };
@@ -53,12 +53,14 @@ impl Fault for Rollback {
         let copy = cluster.copy_data(id)?;
         cluster.restart(id)?;
         let cluster = cluster.clone();
-        Ok(Some(Begun {
-            what: victim.what,
+        Ok(Some(ActiveFault {
+            what: victim.description,
             nodes: vec![id],
-            lasts: pick::between(rng, 500, 2000),
+            duration: pick::duration_between(rng, 500, 2000),
             heal: async move {
-                cluster.book.mend(put_back(cluster.clone(), claim, copy));
+                cluster
+                    .active_faults
+                    .spawn_repair(put_back(cluster.clone(), claim, copy));
                 Ok(())
             }
             .boxed(),
@@ -70,18 +72,18 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
     let id = claim.ids()[0];
     if wait_until_peers_store_progress(&cluster, id).await.is_err() {
         std::fs::remove_dir_all(copy)?;
-        cluster.book.replaced(id);
-        return until_ready(cluster, claim).await;
+        cluster.active_faults.clear_damage(id);
+        return restart_until_ready(cluster, claim).await;
     }
-    cluster.end(&[id]).await?;
-    cluster.put_back(id, &copy)?;
+    cluster.kill_running(&[id]).await?;
+    cluster.restore_data(id, &copy)?;
     std::fs::remove_dir_all(copy)?;
     cluster.restart(id)?;
-    let patience = Patience::new("the node is refused", REFUSED_WITHIN);
-    while cluster.node(id).process().runs() && patience.again("it runs").await.is_ok() {
+    let patience = Deadline::new("the node is refused", REFUSED_WITHIN);
+    while cluster.node(id).process().is_running() && patience.again("it runs").await.is_ok() {
         if cluster.is_ready(id).await.is_ok() {
             let finding = format!("node {id} is ready on an older copy of its directory");
-            cluster.book.serves_damage(finding);
+            cluster.active_faults.record_served_damage(finding);
             break;
         }
     }
@@ -90,14 +92,14 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
 
 /// Makes the node apply an entry that is newer than its copy, and waits until all other nodes have stored that it did.
 async fn wait_until_peers_store_progress(cluster: &Cluster, id: u64) -> Result<()> {
-    let patience = Patience::new("all other nodes store the node's progress", PROGRESS_STORED_TIMEOUT);
+    let patience = Deadline::new("all other nodes store the node's progress", PROGRESS_STORED_TIMEOUT);
     let applied = loop {
         match apply_new_entry(cluster, id).await {
             Ok(index) => break Some(index),
             Err(error) => patience.again(error).await?,
         }
     };
-    let is_unaware = |other: &u64| cluster.stored_about(*other, id) < applied;
+    let is_unaware = |other: &u64| cluster.confirmed_index(*other, id) < applied;
     while let Some(other) = cluster.others(id).into_iter().find(is_unaware) {
         patience.again(format!("node {other} has not stored it")).await?;
     }

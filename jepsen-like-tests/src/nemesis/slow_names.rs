@@ -8,8 +8,8 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Begun, Fault, pick};
-use crate::cluster::{Cluster, NameServer};
+use super::{ActiveFault, Fault, pick};
+use crate::cluster::{Cluster, NameServerState};
 
 pub(super) struct SlowNames;
 
@@ -19,7 +19,7 @@ impl Fault for SlowNames {
         "slow-names"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "the name server takes seconds to resolve the peers' names, or fails"
     }
 
@@ -27,22 +27,22 @@ impl Fault for SlowNames {
         cluster.has_named_peers()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some(only) = cluster.book.only(self.kind()) else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        let Some(only) = cluster.active_faults.claim_kind(self.kind()) else {
             return Ok(None);
         };
         let server = match rng.random_bool(0.5) {
-            true => NameServer::Down,
-            false => NameServer::After(pick::between(rng, 1000, 5000)),
+            true => NameServerState::Down,
+            false => NameServerState::After(pick::duration_between(rng, 1000, 5000)),
         };
         cluster.set_name_server(server)?;
         let cluster = cluster.clone();
-        Ok(Some(Begun {
+        Ok(Some(ActiveFault {
             what: format!("{server:?}"),
             nodes: Vec::new(),
-            lasts: pick::between(rng, 2000, 8000),
+            duration: pick::duration_between(rng, 2000, 8000),
             heal: async move {
-                let healed = cluster.set_name_server(NameServer::After(Default::default()));
+                let healed = cluster.set_name_server(NameServerState::After(Default::default()));
                 drop(only);
                 healed
             }

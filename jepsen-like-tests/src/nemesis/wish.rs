@@ -9,9 +9,9 @@ use futures::future::join_all;
 use reqwest::Method;
 use serde_json::Value;
 
-use super::book::{Change, Claim, Ends};
-use super::heal::look_for_end;
-use crate::cluster::{Cluster, Newcomer, is_under_way, node_of};
+use super::book::{Claim, ExitPolicy, MembershipGuard};
+use super::heal::check_for_exit;
+use crate::cluster::{Cluster, NewNode, is_change_in_progress, node_of};
 use crate::http::Call;
 
 /// The time-out for the whole change. It is long enough to outlast many faults of a few seconds each.
@@ -23,38 +23,38 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A desired membership change: add a node, remove a node, or both.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Wish {
-    another: bool,
-    without: Option<u64>,
+pub(super) struct MembershipChange {
+    add: bool,
+    remove: Option<u64>,
 }
 
-impl Wish {
+impl MembershipChange {
     /// Returns a change that replaces `old` with a new node. `old` must have exited, or be safe to kill.
     pub(super) fn replace(old: u64) -> Self {
         Self {
-            another: true,
-            without: Some(old),
+            add: true,
+            remove: Some(old),
         }
     }
 
     pub(super) fn add() -> Self {
         Self {
-            another: true,
-            without: None,
+            add: true,
+            remove: None,
         }
     }
 
     pub(super) fn remove(old: u64) -> Self {
         Self {
-            another: false,
-            without: Some(old),
+            add: false,
+            remove: Some(old),
         }
     }
 
     /// Performs the change and returns the id of the new node, if there is one. The caller must hold the lock for
     /// membership changes, and keep its claim on the old node until this returns.
-    pub(super) async fn fulfil(self, cluster: &Arc<Cluster>, _change: &Change) -> Result<Option<u64>> {
-        let mut new = match self.another {
+    pub(super) async fn perform(self, cluster: &Arc<Cluster>, _change: &MembershipGuard) -> Result<Option<u64>> {
+        let mut new = match self.add {
             true => Some(newcomer(cluster).await?),
             false => None,
         };
@@ -80,7 +80,7 @@ impl Wish {
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        if let Some(old) = self.without {
+        if let Some(old) = self.remove {
             clean_up_removed(cluster, old).await;
         }
         Ok(new.map(|(newcomer, _)| newcomer.id()))
@@ -91,19 +91,24 @@ impl Wish {
     async fn step(
         self,
         cluster: &Arc<Cluster>,
-        new: Option<&Newcomer>,
+        new: Option<&NewNode>,
         attempt: usize,
         seen: &mut String,
     ) -> Result<Step> {
-        let others = members_to_ask(cluster, new, self.without);
+        let others = members_to_ask(cluster, new, self.remove);
         let views = ask_all(cluster, &others).await;
         let complete = |members: &Value| self.is_complete(members, new);
         // Require a majority, because a single node may show a change that will never be committed.
         if is_majority(views.iter().filter(|(_, members)| complete(members)).count(), &others) {
             let read = Call::get("/v1/rooms?limit=1");
-            let committed = cluster.try_send(views[attempt % views.len()].0, read, REQUEST_TIMEOUT).await;
+            let committed = cluster
+                .try_send(views[attempt % views.len()].0, read, REQUEST_TIMEOUT)
+                .await;
             let views_again = ask_all(cluster, &others).await;
-            let still = is_majority(views_again.iter().filter(|(_, members)| complete(members)).count(), &others);
+            let still = is_majority(
+                views_again.iter().filter(|(_, members)| complete(members)).count(),
+                &others,
+            );
             return Ok(match still && committed.is_some_and(|answer| answer.status == 200) {
                 true => Step::Done,
                 false => Step::Again,
@@ -124,19 +129,19 @@ impl Wish {
             return Ok(Step::Stranded);
         }
         if let Some(new) = new
-            && !cluster.node(new.id()).process().runs()
+            && !cluster.node(new.id()).process().is_running()
             && (busy || node_of(members, new.id()).is_some())
         {
             // The cluster expects the new node at its registered address, so start it. If it was started before and has
             // exited, record that as unexpected.
-            look_for_end(cluster, new.id());
+            check_for_exit(cluster, new.id());
             cluster.restart(new.id())?;
         }
         if busy {
             *seen = format!("under way: {}", members["changes"]);
             return Ok(Step::Again);
         }
-        let call = match (new, self.without) {
+        let call = match (new, self.remove) {
             (Some(new), old) if !entered => {
                 let old = old.filter(|old| node_of(members, *old).is_some());
                 Call::post("/v1/cluster/nodes", &cluster.registration(new, old))
@@ -152,9 +157,9 @@ impl Wish {
     }
 
     /// Returns whether this `/v1/cluster` response shows the change as complete.
-    fn is_complete(self, members: &Value, new: Option<&Newcomer>) -> bool {
+    fn is_complete(self, members: &Value, new: Option<&NewNode>) -> bool {
         let entered = new.is_none_or(|new| is_voter(members, new.id()));
-        let left = self.without.is_none_or(|old| node_of(members, old).is_none());
+        let left = self.remove.is_none_or(|old| node_of(members, old).is_none());
         entered && left
     }
 }
@@ -168,9 +173,9 @@ enum Step {
 }
 
 /// Prepares a new node and claims it, so that no other fault starts or kills it.
-async fn newcomer(cluster: &Arc<Cluster>) -> Result<(Newcomer, Option<Claim>)> {
+async fn newcomer(cluster: &Arc<Cluster>) -> Result<(NewNode, Option<Claim>)> {
     let newcomer = cluster.prepare_another().await?;
-    let claim = cluster.book.claim(&[newcomer.id()], Ends::AreDefects);
+    let claim = cluster.active_faults.claim(&[newcomer.id()], ExitPolicy::Forbidden);
     Ok((newcomer, claim))
 }
 
@@ -205,25 +210,25 @@ fn is_majority(count: usize, ids: &[u64]) -> bool {
 }
 
 /// Returns the nodes to ask about the membership: all except those being added or removed.
-fn members_to_ask(cluster: &Cluster, new: Option<&Newcomer>, old: Option<u64>) -> Vec<u64> {
+fn members_to_ask(cluster: &Cluster, new: Option<&NewNode>, old: Option<u64>) -> Vec<u64> {
     let mut ids = cluster.ids();
     ids.retain(|id| Some(*id) != old && new.is_none_or(|new| new.id() != *id));
     ids
 }
 
 fn is_voter(members: &Value, id: u64) -> bool {
-    node_of(members, id).is_some_and(|node| node["role"] == "voter") && !is_under_way(members, id)
+    node_of(members, id).is_some_and(|node| node["role"] == "voter") && !is_change_in_progress(members, id)
 }
 
 /// Cleans up a removed node: waits for it to exit, kills it if it does not, and discards its disk.
 async fn clean_up_removed(cluster: &Cluster, old: u64) {
     let node = cluster.node(old);
-    if node.process().runs() {
+    if node.process().is_running() {
         // Ignore the result, because a damaged node may be in any state.
-        let _ = node.process().wait_end(EXIT_TIMEOUT).await;
+        let _ = node.process().wait_exit(EXIT_TIMEOUT).await;
     }
-    if node.process().runs() {
-        let _ = cluster.end(&[old]).await;
+    if node.process().is_running() {
+        let _ = cluster.kill_running(&[old]).await;
     }
     cluster.forget(old);
     cluster.discard_disk(old);

@@ -8,13 +8,13 @@ use anyhow::Result;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::board::Board;
+use super::board::SharedStatus;
 use super::plan::Plan;
 use super::spells::{self, QUIET};
 use crate::history::History;
-use crate::nemesis::{Begun, Fault};
+use crate::nemesis::{ActiveFault, Fault};
 use crate::wait::eventually;
-use crate::workloads::Stage;
+use crate::workloads::RunContext;
 
 /// The time-out for injecting or healing a fault. Exceeding it is reported as an error.
 const FAULT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,25 +27,25 @@ const QUIET_WITHIN: Duration = Duration::from_secs(60);
 /// The delay before trying again when no fault can be injected, usually because an earlier one is still healing.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// The input of `break_things`: which faults to inject, and until when.
+/// The input of `inject_faults`: which faults to inject, and until when.
 pub struct Order {
-    pub stage: Arc<Stage>,
+    pub stage: Arc<RunContext>,
     /// The faults that this machine permits.
     pub faults: Vec<Arc<dyn Fault>>,
     pub plan: Plan,
     pub until: Instant,
     /// Becomes true when the run is to end early.
     pub stop: watch::Receiver<bool>,
-    pub board: Arc<Board>,
+    pub board: Arc<SharedStatus>,
 }
 
-/// The results of `break_things` that the history does not record.
+/// The results of `inject_faults` that the history does not record.
 #[derive(Debug, Default)]
-pub struct Broken {
+pub struct InjectorReport {
     /// The errors from injecting or healing faults.
-    pub troubles: Vec<String>,
+    pub errors: Vec<String>,
     /// The fault-free periods in which the cluster made too little progress.
-    pub standstills: Vec<String>,
+    pub stalls: Vec<String>,
     /// How often each kind of fault could not be injected at the chosen moment.
     pub declined: BTreeMap<&'static str, u64>,
 }
@@ -53,9 +53,9 @@ pub struct Broken {
 /// A healed fault's id and kind, and the result of healing it.
 type Healed = (u64, &'static str, Result<(), String>);
 
-struct Breaker {
+struct Injector {
     order: Order,
-    broken: Broken,
+    broken: InjectorReport,
     /// The id of the next fault or fault-free period.
     next: u64,
     open: JoinSet<Healed>,
@@ -65,10 +65,10 @@ struct Breaker {
 }
 
 /// Injects faults until the time is up or the run is stopped, and then heals the active ones.
-pub async fn break_things(order: Order) -> Broken {
-    let mut breaker = Breaker {
+pub async fn inject_faults(order: Order) -> InjectorReport {
+    let mut breaker = Injector {
         order,
-        broken: Broken::default(),
+        broken: InjectorReport::default(),
         next: 0,
         open: JoinSet::new(),
         kinds: BTreeMap::new(),
@@ -84,15 +84,15 @@ pub async fn break_things(order: Order) -> Broken {
     breaker.heal_now.send_replace(true);
     breaker.all_healed().await;
     // Also check that the cluster makes progress after the last fault.
-    if breaker.broken.standstills.is_empty() {
+    if breaker.broken.stalls.is_empty() {
         breaker.quiet().await;
     }
     breaker.broken
 }
 
-impl Breaker {
+impl Injector {
     fn is_over(&self) -> bool {
-        Instant::now() >= self.order.until || *self.order.stop.borrow() || !self.broken.standstills.is_empty()
+        Instant::now() >= self.order.until || *self.order.stop.borrow() || !self.broken.stalls.is_empty()
     }
 
     async fn step(&mut self) {
@@ -103,7 +103,7 @@ impl Breaker {
         }
         let pause = self.order.plan.pause();
         self.wait(pause).await;
-        while self.open.len() >= self.order.plan.open_max() {
+        while self.open.len() >= self.order.plan.active_max() {
             let healed = self.open.join_next().await.expect("at least one is open");
             self.healed(healed);
         }
@@ -138,12 +138,12 @@ impl Breaker {
             if self.kinds.values().any(|open| *open == fault.kind()) {
                 continue;
             }
-            let mut dice = self.order.plan.dice();
+            let mut dice = self.order.plan.next_rng();
             let since_ns = self.history().now_ns();
             let begun = fault.begin(&self.order.stage.cluster, &mut dice);
             match tokio::time::timeout(FAULT_TIMEOUT, begun).await {
                 Ok(Ok(Some(begun))) => {
-                    self.order.plan.made(kind);
+                    self.order.plan.record_injected(kind);
                     self.begun(fault.kind(), begun, since_ns);
                     return true;
                 }
@@ -155,15 +155,15 @@ impl Breaker {
         false
     }
 
-    fn begun(&mut self, kind: &'static str, begun: Begun, since_ns: u64) {
+    fn begun(&mut self, kind: &'static str, begun: ActiveFault, since_ns: u64) {
         let id = self.take_number();
         spells::begin(self.history(), kind, id, &begun.what, &begun.nodes, since_ns);
-        self.order.board.begun(id, format!("{kind}: {}", begun.what));
+        self.order.board.fault_started(id, format!("{kind}: {}", begun.what));
         self.kinds.insert(id, kind);
         let mut heal_now = self.heal_now.subscribe();
         self.open.spawn(async move {
             tokio::select! {
-                () = tokio::time::sleep(begun.lasts) => {}
+                () = tokio::time::sleep(begun.duration) => {}
                 // Ignore the error: the sender is dropped only when nothing waits for this task any more.
                 _ = heal_now.wait_for(|now| *now) => {}
             }
@@ -182,7 +182,7 @@ impl Breaker {
             Err(error) => return self.report_error(format!("a fault was not healed: {error}")),
         };
         spells::heal(self.history(), kind, id, result.as_ref().err().cloned());
-        self.order.board.healed(id);
+        self.order.board.fault_healed(id);
         self.kinds.remove(&id);
         if let Err(error) = result {
             self.report_error(format!("{kind} could not be healed: {error}"));
@@ -215,7 +215,7 @@ impl Breaker {
             Ok(_) = stop.wait_for(|stop| *stop) => Ok(()),
         };
         if let Err(error) = progress {
-            self.broken.standstills.push(format!("{error:#}"));
+            self.broken.stalls.push(format!("{error:#}"));
         }
         self.wait_until(Instant::now() + QUIET_TIME).await;
         spells::heal(self.history(), QUIET, id, None);
@@ -232,6 +232,6 @@ impl Breaker {
 
     fn report_error(&mut self, what: String) {
         eprintln!("trouble: {what}");
-        self.broken.troubles.push(what);
+        self.broken.errors.push(what);
     }
 }

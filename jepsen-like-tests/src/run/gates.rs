@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::measure::Measures;
-use super::spells::{QUIET, Spell};
+use super::measure::RunStats;
+use super::spells::{Period, QUIET};
 
 const NS: u64 = 1_000_000_000;
 /// The number of times each selected kind of fault must occur, if the run is long enough.
-pub const TIMES: u64 = 3;
+pub const OCCURRENCES_MIN: u64 = 3;
 /// The length of the windows before and after a fault in which writes are counted.
 const WINDOW_NS: u64 = 10 * NS;
 /// The minimum length of the "during" window, because even an instantaneous fault has effects such as an election.
@@ -33,7 +33,7 @@ pub struct Gate {
 
 /// The settings of the run that the gates depend on.
 #[derive(Debug, Clone)]
-pub struct Meant<'a> {
+pub struct GateSettings<'a> {
     pub nodes: u64,
     /// The selected kinds of faults that this machine permits.
     pub kinds: &'a [String],
@@ -42,13 +42,13 @@ pub struct Meant<'a> {
 }
 
 /// For each checker, the kinds of operations that it needs and how many of each the history has.
-pub type Judged<'a> = BTreeMap<&'a str, Vec<(&'static str, u64)>>;
+pub type CheckerCounts<'a> = BTreeMap<&'a str, Vec<(&'static str, u64)>>;
 
 /// Evaluates all gates, using only data from the history.
-pub fn gates(meant: &Meant, measures: &Measures, spells: &[Spell], judged: &Judged) -> Vec<Gate> {
+pub fn gates(meant: &GateSettings, measures: &RunStats, spells: &[Period], judged: &CheckerCounts) -> Vec<Gate> {
     let mut gates = vec![enough_operations(measures), unknown(measures)];
     for kind in meant.kinds {
-        let of_kind: Vec<&Spell> = spells.iter().filter(|spell| spell.kind == *kind).collect();
+        let of_kind: Vec<&Period> = spells.iter().filter(|spell| spell.kind == *kind).collect();
         gates.push(times(meant, kind, of_kind.len() as u64));
         if !of_kind.is_empty() {
             gates.push(writes_around(meant, kind, &of_kind, measures));
@@ -57,7 +57,11 @@ pub fn gates(meant: &Meant, measures: &Measures, spells: &[Spell], judged: &Judg
     if !meant.kinds.is_empty() {
         gates.push(quiet(spells, measures));
     }
-    gates.extend(judged.iter().map(|(checker, counts)| checker_had_input(checker, counts)));
+    gates.extend(
+        judged
+            .iter()
+            .map(|(checker, counts)| checker_had_input(checker, counts)),
+    );
     gates
 }
 
@@ -70,7 +74,7 @@ fn checker_had_input(checker: &str, counts: &[(&str, u64)]) -> Gate {
     }
 }
 
-fn enough_operations(measures: &Measures) -> Gate {
+fn enough_operations(measures: &RunStats) -> Gate {
     let ok = measures.total.ok;
     Gate {
         name: "enough operations".to_owned(),
@@ -79,7 +83,7 @@ fn enough_operations(measures: &Measures) -> Gate {
     }
 }
 
-fn unknown(measures: &Measures) -> Gate {
+fn unknown(measures: &RunStats) -> Gate {
     let (unknown, all) = (measures.total.unknown, measures.total.all());
     Gate {
         name: "few unknown outcomes".to_owned(),
@@ -90,15 +94,15 @@ fn unknown(measures: &Measures) -> Gate {
 
 /// Returns how often each kind of fault must occur: three times, or less in a short run, but at least once. The
 /// estimate reserves half of the run for the faults' duration and the fault-free periods.
-fn times_required(meant: &Meant) -> u64 {
+fn times_required(meant: &GateSettings) -> u64 {
     let possible = meant.seconds * 1000 / meant.every_ms.max(1) / 2;
-    (possible / meant.kinds.len().max(1) as u64).clamp(1, TIMES)
+    (possible / meant.kinds.len().max(1) as u64).clamp(1, OCCURRENCES_MIN)
 }
 
-fn times(meant: &Meant, kind: &str, times: u64) -> Gate {
+fn times(meant: &GateSettings, kind: &str, times: u64) -> Gate {
     let asked = times_required(meant);
-    let short = match asked < TIMES {
-        true => format!("; the time is too short for {TIMES}"),
+    let short = match asked < OCCURRENCES_MIN {
+        true => format!("; the time is too short for {OCCURRENCES_MIN}"),
         false => String::new(),
     };
     Gate {
@@ -108,7 +112,7 @@ fn times(meant: &Meant, kind: &str, times: u64) -> Gate {
     }
 }
 
-fn writes_around(meant: &Meant, kind: &str, spells: &[&Spell], measures: &Measures) -> Gate {
+fn writes_around(meant: &GateSettings, kind: &str, spells: &[&Period], measures: &RunStats) -> Gate {
     let (mut before, mut during, mut after) = (0, 0, 0);
     for spell in spells {
         let begun = spell.begun_ns;
@@ -116,9 +120,9 @@ fn writes_around(meant: &Meant, kind: &str, spells: &[&Spell], measures: &Measur
             .healed_ns
             .unwrap_or(u64::MAX - WINDOW_NS)
             .max(begun + DURING_NS_MIN);
-        before += measures.written_between(begun.saturating_sub(WINDOW_NS), begun);
-        during += measures.written_between(begun, healed);
-        after += measures.written_between(healed, healed + WINDOW_NS);
+        before += measures.writes_between(begun.saturating_sub(WINDOW_NS), begun);
+        during += measures.writes_between(begun, healed);
+        after += measures.writes_between(healed, healed + WINDOW_NS);
     }
     // Require no writes during faults that affect a majority, because none can be acknowledged then.
     let majority = meant.nodes / 2 + 1;
@@ -130,14 +134,14 @@ fn writes_around(meant: &Meant, kind: &str, spells: &[&Spell], measures: &Measur
     }
 }
 
-fn quiet(spells: &[Spell], measures: &Measures) -> Gate {
+fn quiet(spells: &[Period], measures: &RunStats) -> Gate {
     let times = spells.iter().filter(|spell| spell.kind == QUIET);
     let mut idle = 0;
     let mut all = 0;
     for spell in times {
         all += 1;
         let until = spell.healed_ns.unwrap_or(u64::MAX);
-        idle += u64::from(measures.written_between(spell.begun_ns, until) == 0);
+        idle += u64::from(measures.writes_between(spell.begun_ns, until) == 0);
     }
     Gate {
         name: "progress in quiet times".to_owned(),
@@ -154,10 +158,10 @@ mod tests {
 
     /// Simulates a run of 100 seconds with a write every 100 ms. Each write is acknowledged unless `stalls` returns
     /// `true`.
-    fn measures(stalls: impl Fn(u64) -> bool) -> Measures {
+    fn measures(stalls: impl Fn(u64) -> bool) -> RunStats {
         let clock = std::sync::Arc::new(std::sync::atomic::AtomicU64::new(0));
         let shown = clock.clone();
-        let history = History::by_clock(Box::new(move || shown.load(std::sync::atomic::Ordering::Relaxed)));
+        let history = History::with_clock(Box::new(move || shown.load(std::sync::atomic::Ordering::Relaxed)));
         for tenth in 0..1000 {
             clock.store(tenth * NS / 10, std::sync::atomic::Ordering::Relaxed);
             let process = history.new_client();
@@ -168,8 +172,8 @@ mod tests {
         measure(&history.events()).expect("well-formed")
     }
 
-    fn spell(id: u64, kind: &str, nodes: &[u64], from: u64, to: u64) -> Spell {
-        Spell {
+    fn spell(id: u64, kind: &str, nodes: &[u64], from: u64, to: u64) -> Period {
+        Period {
             id,
             kind: kind.to_owned(),
             what: String::new(),
@@ -181,9 +185,9 @@ mod tests {
     }
 
     /// Returns the names of the gates that were not met.
-    fn missed(kinds: &[&str], measures: &Measures, spells: &[Spell], judged: u64) -> Vec<String> {
+    fn missed(kinds: &[&str], measures: &RunStats, spells: &[Period], judged: u64) -> Vec<String> {
         let kinds: Vec<String> = kinds.iter().map(|kind| (*kind).to_owned()).collect();
-        let meant = Meant {
+        let meant = GateSettings {
             nodes: 3,
             kinds: &kinds,
             seconds: 100,
@@ -198,8 +202,8 @@ mod tests {
             .collect()
     }
 
-    fn three_kills() -> Vec<Spell> {
-        let mut spells: Vec<Spell> = [20, 40, 60].map(|at| spell(at, "kill", &[1], at, at + 5)).to_vec();
+    fn three_kills() -> Vec<Period> {
+        let mut spells: Vec<Period> = [20, 40, 60].map(|at| spell(at, "kill", &[1], at, at + 5)).to_vec();
         spells.push(spell(0, QUIET, &[], 1, 4));
         spells
     }
@@ -214,7 +218,7 @@ mod tests {
         let spells = three_kills();
         let missed = missed(&["kill", "pause"], &measures(|_| false), &spells, 5);
         assert_eq!(missed, ["pause came often enough"]);
-        let meant = |seconds, kinds: &'static [String]| Meant {
+        let meant = |seconds, kinds: &'static [String]| GateSettings {
             nodes: 3,
             kinds,
             seconds,
@@ -268,7 +272,7 @@ mod tests {
 
     #[test]
     fn an_idle_checker_and_a_run_without_operations_are_reported() {
-        let reported = missed(&[], &Measures::default(), &[], 0);
+        let reported = missed(&[], &RunStats::default(), &[], 0);
         assert_eq!(reported, ["enough operations", "checker rooms had something to judge"]);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use serde::Serialize;
 
-use super::spells::Spell;
+use super::spells::Period;
 use crate::checker::operation::{Outcome, operations};
 use crate::history::{Event, is_drain, is_write};
 
@@ -44,7 +44,7 @@ pub struct Latency {
 
 /// The statistics of one kind of operation.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Measured {
+pub struct OperationStats {
     pub counts: Counts,
     pub latency: Latency,
     /// The latency of the operations that completed in each second. `None` for a second in which none succeeded.
@@ -53,22 +53,22 @@ pub struct Measured {
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Measures {
+pub struct RunStats {
     pub total: Counts,
     pub by_second: Vec<Counts>,
     /// The statistics for each operation name.
-    pub operations: BTreeMap<String, Measured>,
+    pub operations: BTreeMap<String, OperationStats>,
     /// The times at which writes were acknowledged, sorted.
     #[serde(skip)]
     written_ns: Vec<u64>,
 }
 
 /// Computes the statistics of a history. Drains (the final reads) are not counted.
-pub fn measure(events: &[Event]) -> Result<Measures> {
-    let mut measures = Measures::default();
+pub fn measure(events: &[Event]) -> Result<RunStats> {
+    let mut measures = RunStats::default();
     let mut took: BTreeMap<&str, Vec<(usize, u32)>> = BTreeMap::new();
     for operation in operations(events)? {
-        let name = operation.begun.f.as_str();
+        let name = operation.start.f.as_str();
         if is_drain(name) {
             continue;
         }
@@ -77,14 +77,14 @@ pub fn measure(events: &[Event]) -> Result<Measures> {
         measured.counts.add(outcome);
         measures.total.add(outcome);
         // An operation that never completed is counted in the second in which it began.
-        let end_ns = operation.end.unwrap_or(operation.begun).time_ns;
+        let end_ns = operation.end.unwrap_or(operation.start).time_ns;
         let second = usize::try_from(end_ns / NS).expect("a run has few seconds");
         if measures.by_second.len() <= second {
             measures.by_second.resize(second + 1, Counts::default());
         }
         measures.by_second[second].add(outcome);
         if outcome == Outcome::Done {
-            let us = (end_ns - operation.begun.time_ns) / 1000;
+            let us = (end_ns - operation.start.time_ns) / 1000;
             let of_name = took.entry(name).or_default();
             of_name.push((second, u32::try_from(us).unwrap_or(u32::MAX)));
             if is_write(name) {
@@ -106,9 +106,9 @@ pub fn measure(events: &[Event]) -> Result<Measures> {
     Ok(measures)
 }
 
-fn entry<'a>(of: &'a mut BTreeMap<String, Measured>, name: &str) -> &'a mut Measured {
+fn entry<'a>(of: &'a mut BTreeMap<String, OperationStats>, name: &str) -> &'a mut OperationStats {
     if !of.contains_key(name) {
-        of.insert(name.to_owned(), Measured::default());
+        of.insert(name.to_owned(), OperationStats::default());
     }
     of.get_mut(name).expect("it was just put in")
 }
@@ -124,10 +124,10 @@ fn latency(mut us: Vec<u32>) -> Option<Latency> {
     })
 }
 
-impl Measures {
+impl RunStats {
     /// Returns the longest time without an acknowledged write, from the start of the fault until `AFTER_NS` after its
     /// end.
-    pub fn gap_ns(&self, spell: &Spell) -> u64 {
+    pub fn gap_ns(&self, spell: &Period) -> u64 {
         let until = spell.healed_ns.unwrap_or(spell.begun_ns).saturating_add(AFTER_NS);
         let from = self.written_ns.partition_point(|time| *time < spell.begun_ns);
         let upto = self.written_ns.partition_point(|time| *time <= until);
@@ -141,7 +141,7 @@ impl Measures {
     }
 
     /// Returns the number of writes acknowledged in `from_ns..to_ns`.
-    pub fn written_between(&self, from_ns: u64, to_ns: u64) -> u64 {
+    pub fn writes_between(&self, from_ns: u64, to_ns: u64) -> u64 {
         let from = self.written_ns.partition_point(|time| *time < from_ns);
         let upto = self.written_ns.partition_point(|time| *time < to_ns);
         (upto.saturating_sub(from)) as u64
@@ -178,7 +178,7 @@ mod tests {
         assert_eq!(sends.by_second[0].expect("one ended").max_us, 500_000);
         assert_eq!(sends.by_second[1].expect("one ended").p50_us, 200_000);
         assert_eq!(measures.operations["read"].by_second[0], None);
-        let spell = Spell {
+        let spell = Period {
             id: 0,
             kind: "kill".to_owned(),
             what: String::new(),
@@ -189,6 +189,6 @@ mod tests {
         };
         // The gap lasts until the write at 1.9 s. The read at 1.6 s does not count, and the next gap is shorter.
         assert_eq!(measures.gap_ns(&spell), 1_300_000_000);
-        assert_eq!(measures.written_between(0, NS), 1);
+        assert_eq!(measures.writes_between(0, NS), 1);
     }
 }

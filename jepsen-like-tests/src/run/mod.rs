@@ -28,9 +28,9 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use self::board::Board;
-use self::breaker::{Broken, Order};
-use self::gates::Meant;
+use self::board::SharedStatus;
+use self::breaker::{InjectorReport, Order};
+use self::gates::GateSettings;
 use self::outcome::{Conclusion, Outcome};
 use self::plan::Plan;
 use self::progress::Progress;
@@ -39,7 +39,7 @@ use crate::checker::{self, Checker};
 use crate::cluster::Cluster;
 use crate::history::{Entry, Event, History};
 use crate::nemesis::Fault;
-use crate::workloads::{Stage, Workload};
+use crate::workloads::{RunContext, Workload};
 
 /// The time-out for clients to finish their current operation when they are stopped. It is longer than any request may
 /// take.
@@ -62,7 +62,7 @@ pub struct Parts {
     pub heal_all: HealAll,
     /// The function that checks the nodes and returns all unexpected exits, panics and cases of serving damaged data so
     /// far.
-    pub unexpected_ends: fn(&Cluster) -> Vec<String>,
+    pub unexpected_exits: fn(&Cluster) -> Vec<String>,
 }
 
 pub type HealAll = for<'a> fn(&'a Arc<Cluster>) -> BoxFuture<'a, Result<()>>;
@@ -73,8 +73,8 @@ pub type HealAll = for<'a> fn(&'a Arc<Cluster>) -> BoxFuture<'a, Result<()>>;
 pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bool>) -> Result<Outcome> {
     let path = settings.out.join("history.jsonl");
     let history = Arc::new(History::to_file(&path)?);
-    let stage = Stage::with_clients(parts.cluster.clone(), history.clone(), settings.seed, settings.clients);
-    let board = Arc::new(Board::default());
+    let stage = RunContext::with_clients(parts.cluster.clone(), history.clone(), settings.seed, settings.clients);
+    let board = Arc::new(SharedStatus::default());
     let progress = Progress::start(board.clone(), history.clone());
     let entry = Entry {
         value: Some(json!(settings)),
@@ -117,11 +117,11 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
                 .push(format!("{} could not be drained: {error:#}", workload.name()));
         }
     }
-    let ends = (parts.unexpected_ends)(&parts.cluster);
+    let ends = (parts.unexpected_exits)(&parts.cluster);
     found.failures.extend(ends);
-    parts.cluster.keep_logs(&settings.out)?;
+    parts.cluster.copy_logs(&settings.out)?;
     drop(progress);
-    eprintln!("judging {} events", history.now_events());
+    eprintln!("judging {} events", history.event_count());
     found.doubts.extend(
         skipped
             .iter()
@@ -164,13 +164,13 @@ fn permitted(faults: Vec<Box<dyn Fault>>, cluster: &Cluster) -> (Vec<Arc<dyn Fau
 /// Runs the clients and injects faults until the time is up.
 async fn work(
     settings: &Settings,
-    stage: &Arc<Stage>,
+    stage: &Arc<RunContext>,
     parts: &Parts,
     faults: Vec<Arc<dyn Fault>>,
-    board: &Arc<Board>,
+    board: &Arc<SharedStatus>,
     stop: watch::Receiver<bool>,
     found: &mut Findings,
-) -> Broken {
+) -> InjectorReport {
     let mut clients = JoinSet::new();
     for workload in &parts.workloads {
         let name = workload.name();
@@ -178,7 +178,7 @@ async fn work(
             clients.spawn(async move { client.await.with_context(|| format!("a client of {name}")) });
         }
     }
-    let until = Instant::now() + settings.lasts();
+    let until = Instant::now() + settings.duration();
     let every = Duration::from_millis(settings.every_ms);
     let order = Order {
         stage: stage.clone(),
@@ -191,12 +191,12 @@ async fn work(
     board.phase("clients at work");
     board.until(Some(until));
     let mut exit_check = tokio::time::interval(EXIT_CHECK_INTERVAL);
-    let mut breaking = Box::pin(breaker::break_things(order));
+    let mut breaking = Box::pin(breaker::inject_faults(order));
     let broken = loop {
         tokio::select! {
             broken = &mut breaking => break broken,
             Some(ended) = clients.join_next() => found.ended(ended),
-            _ = exit_check.tick() => drop((parts.unexpected_ends)(&parts.cluster)),
+            _ = exit_check.tick() => drop((parts.unexpected_exits)(&parts.cluster)),
         }
     };
     board.until(None);
@@ -246,7 +246,7 @@ fn conclude(
     events: &[Event],
     checkers: &[Box<dyn Checker>],
     kinds: &[String],
-    broken: Broken,
+    broken: InjectorReport,
     found: Findings,
 ) -> Result<Outcome> {
     let Findings {
@@ -254,8 +254,8 @@ fn conclude(
         mut doubts,
         converged_ms,
     } = found;
-    failures.extend(broken.standstills);
-    doubts.extend(broken.troubles);
+    failures.extend(broken.stalls);
+    doubts.extend(broken.errors);
     let verdicts = checker::verdicts(checkers, events);
     for verdict in &verdicts {
         if let Some(error) = &verdict.error {
@@ -270,10 +270,10 @@ fn conclude(
             ));
         }
     }
-    let spells = spells::spells(events);
+    let spells = spells::periods(events);
     let faults = spells::faults(events);
     let measures = measure::measure(events)?;
-    let meant = Meant {
+    let meant = GateSettings {
         nodes: settings.nodes,
         kinds,
         seconds: settings.seconds,
@@ -281,7 +281,7 @@ fn conclude(
     };
     let judged = verdicts
         .iter()
-        .map(|verdict| (verdict.checker, verdict.needed()))
+        .map(|verdict| (verdict.checker, verdict.required_counts()))
         .collect();
     let gates = gates::gates(&meant, &measures, &spells, &judged);
     let missed = gates.iter().filter(|gate| !gate.met);
@@ -300,7 +300,7 @@ fn conclude(
         gates,
         measures,
         settings: settings.clone(),
-        replay: settings.replay(),
+        replay: settings.replay_command(),
         versions: BTreeMap::new(),
     })
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::gates::Gate;
-use super::measure::Measures;
+use super::measure::RunStats;
 use super::settings::Settings;
-use super::spells::Spell;
+use super::spells::Period;
 use crate::checker::Verdict;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -40,7 +40,7 @@ impl Conclusion {
 
 /// The statistics of all faults of one kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct OfKind {
+pub struct FaultStats {
     pub times: u64,
     /// How often each node was affected.
     pub nodes: BTreeMap<u64, u64>,
@@ -59,14 +59,14 @@ pub struct Outcome {
     pub doubts: Vec<String>,
     /// The requested kinds of faults that this machine does not permit, with the reasons.
     pub skipped: BTreeMap<String, String>,
-    pub faults: BTreeMap<String, OfKind>,
+    pub faults: BTreeMap<String, FaultStats>,
     /// How often each kind of fault could not be injected at the chosen moment.
     pub declined: BTreeMap<&'static str, u64>,
     /// The time from the end of the faults until all nodes had the same state, or `None` if they never did.
     pub converged_ms: Option<u64>,
     pub verdicts: Vec<Verdict>,
     pub gates: Vec<Gate>,
-    pub measures: Measures,
+    pub measures: RunStats,
     pub settings: Settings,
     pub replay: String,
     /// The versions of `torture` and `quorate`.
@@ -79,7 +79,7 @@ pub fn headline(
     failures: &[String],
     doubts: &[String],
     operations: u64,
-    spells: &[Spell],
+    spells: &[Period],
 ) -> String {
     let kinds: std::collections::BTreeSet<&str> = spells.iter().map(|spell| spell.kind.as_str()).collect();
     let extent = format!(
@@ -98,8 +98,8 @@ pub fn headline(
 }
 
 /// Summarises the faults by kind.
-pub fn by_kind(spells: &[Spell], measures: &Measures) -> BTreeMap<String, OfKind> {
-    let mut kinds: BTreeMap<String, OfKind> = BTreeMap::new();
+pub fn by_kind(spells: &[Period], measures: &RunStats) -> BTreeMap<String, FaultStats> {
+    let mut kinds: BTreeMap<String, FaultStats> = BTreeMap::new();
     for spell in spells {
         let kind = kinds.entry(spell.kind.clone()).or_default();
         kind.times += 1;
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn the_headline_says_how_much_was_tried() {
-        let spell = Spell {
+        let spell = Period {
             id: 0,
             kind: "kill".to_owned(),
             what: String::new(),

@@ -18,7 +18,7 @@ const PLAN_STREAM: u64 = 1 << 62;
 #[derive(Debug)]
 pub struct Plan {
     seed: u64,
-    dice: ChaCha8Rng,
+    rng: ChaCha8Rng,
     /// How often each kind of fault has been injected.
     times: Vec<u64>,
     at_once: usize,
@@ -37,7 +37,7 @@ impl Plan {
         dice.set_stream(PLAN_STREAM);
         Self {
             seed,
-            dice,
+            rng: dice,
             times: vec![0; kinds],
             at_once: at_once.max(1),
             every,
@@ -50,13 +50,13 @@ impl Plan {
     /// Returns all kinds in the order in which to try them: the least used first, with ties broken at random.
     pub fn order(&mut self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.times.len()).collect();
-        order.shuffle(&mut self.dice);
+        order.shuffle(&mut self.rng);
         order.sort_by_key(|kind| self.times[*kind]);
         order
     }
 
     /// Returns a random number generator for one attempt, so that one fault's draws do not affect later faults.
-    pub fn dice(&mut self) -> ChaCha8Rng {
+    pub fn next_rng(&mut self) -> ChaCha8Rng {
         self.attempts += 1;
         let mut dice = ChaCha8Rng::seed_from_u64(self.seed);
         dice.set_stream(PLAN_STREAM + self.attempts);
@@ -64,7 +64,7 @@ impl Plan {
     }
 
     /// Records that a fault of this kind was injected.
-    pub fn made(&mut self, kind: usize) {
+    pub fn record_injected(&mut self, kind: usize) {
         self.times[kind] += 1;
         self.made += 1;
     }
@@ -74,7 +74,7 @@ impl Plan {
     }
 
     /// Returns the maximum number of simultaneous faults in this round.
-    pub fn open_max(&self) -> usize {
+    pub fn active_max(&self) -> usize {
         if self.is_single_round() { 1 } else { self.at_once }
     }
 
@@ -84,7 +84,12 @@ impl Plan {
 
     /// Returns whether the round is complete, so that a fault-free period is due.
     pub fn round_is_over(&self) -> bool {
-        self.made >= if self.is_single_round() { SINGLE_ROUND_FAULTS } else { OVERLAPPING_ROUND_FAULTS }
+        self.made
+            >= if self.is_single_round() {
+                SINGLE_ROUND_FAULTS
+            } else {
+                OVERLAPPING_ROUND_FAULTS
+            }
     }
 
     pub fn next_round(&mut self) {
@@ -94,7 +99,7 @@ impl Plan {
 
     /// Returns a random delay until the next fault.
     pub fn pause(&mut self) -> Duration {
-        self.every.mul_f64(self.dice.random_range(0.5..1.5))
+        self.every.mul_f64(self.rng.random_range(0.5..1.5))
     }
 }
 
@@ -111,7 +116,7 @@ mod tests {
         while drawn.len() < count {
             let kind = plan.order().into_iter().find(|kind| !refuses(*kind));
             let kind = kind.expect("some kind is permitted");
-            plan.made(kind);
+            plan.record_injected(kind);
             drawn.push(kind);
             if plan.round_is_over() {
                 plan.next_round();
@@ -147,11 +152,11 @@ mod tests {
     #[test]
     fn single_and_overlapping_rounds_alternate() {
         let mut plan = Plan::new(2, 1, 3, EVERY);
-        assert_eq!(plan.open_max(), 1);
+        assert_eq!(plan.active_max(), 1);
         plan.next_round();
-        assert_eq!(plan.open_max(), 3);
+        assert_eq!(plan.active_max(), 3);
         plan.next_round();
-        assert_eq!(plan.open_max(), 1);
+        assert_eq!(plan.active_max(), 1);
     }
 
     #[test]

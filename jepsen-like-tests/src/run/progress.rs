@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::board::Board;
-use crate::history::{Ended, History};
+use super::board::SharedStatus;
+use crate::history::{History, OperationCounts};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
@@ -20,7 +20,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    pub fn start(board: Arc<Board>, history: Arc<History>) -> Self {
+    pub fn start(board: Arc<SharedStatus>, history: Arc<History>) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let style = ProgressStyle::with_template("{spinner} {wide_msg}").expect("the template is well-formed");
             ProgressBar::new_spinner().with_style(style)
@@ -39,16 +39,16 @@ impl Drop for Progress {
     }
 }
 
-async fn print_progress(board: Arc<Board>, history: Arc<History>, bar: Option<ProgressBar>) {
-    let mut before = (Instant::now(), Ended::default());
+async fn print_progress(board: Arc<SharedStatus>, history: Arc<History>, bar: Option<ProgressBar>) {
+    let mut before = (Instant::now(), OperationCounts::default());
     let mut phase = String::new();
     loop {
         // Stop waiting early if the phase changes.
         let until = Instant::now() + if bar.is_some() { POLL_INTERVAL } else { LINE_INTERVAL };
-        while Instant::now() < until && board.shown().phase == phase {
+        while Instant::now() < until && board.snapshot().phase == phase {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        phase = board.shown().phase;
+        phase = board.snapshot().phase;
         let now = (Instant::now(), history.ended());
         let line = line(&board, before.1, now.1, now.0 - before.0);
         before = now;
@@ -62,11 +62,11 @@ async fn print_progress(board: Arc<Board>, history: Arc<History>, bar: Option<Pr
     }
 }
 
-fn line(board: &Board, before: Ended, now: Ended, took: Duration) -> String {
-    let shown = board.shown();
+fn line(board: &SharedStatus, before: OperationCounts, now: OperationCounts, took: Duration) -> String {
+    let shown = board.snapshot();
     let rate = (now.ok - before.ok) as f64 / took.as_secs_f64();
     let left = shown.left().map(|left| format!("{:.0} s left, ", left.as_secs_f64()));
-    let broken: Vec<&str> = shown.broken.values().map(String::as_str).collect();
+    let broken: Vec<&str> = shown.active_faults.values().map(String::as_str).collect();
     let broken = match broken.is_empty() {
         true => "nothing is broken".to_owned(),
         false => format!("broken: {}", broken.join("; ")),
@@ -89,22 +89,22 @@ mod tests {
 
     #[test]
     fn a_line_says_what_happens_and_what_is_broken() {
-        let board = Board::default();
+        let board = SharedStatus::default();
         board.phase("clients at work");
         board.until(Some(Instant::now() + Duration::from_secs(42)));
-        board.begun(3, "kill: node 2".to_owned());
-        let now = Ended {
+        board.fault_started(3, "kill: node 2".to_owned());
+        let now = OperationCounts {
             ok: 500,
             failed: 2,
             unknown: 3,
             written: 400,
         };
         assert_eq!(
-            line(&board, Ended::default(), now, Duration::from_secs(5)),
+            line(&board, OperationCounts::default(), now, Duration::from_secs(5)),
             "clients at work: 42 s left, 100 ops/s, 500 done (400 writes), 2 refused, 3 unknown, 1 faults, \
              broken: kill: node 2"
         );
-        board.healed(3);
+        board.fault_healed(3);
         assert!(line(&board, now, now, Duration::from_secs(5)).ends_with("1 faults, nothing is broken"));
     }
 }

@@ -6,7 +6,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::measure::Latency;
 use super::outcome::{Conclusion, Outcome};
-use super::spells::{QUIET, Spell, spells};
+use super::spells::{Period, QUIET, periods};
 use super::svg::{self, Line, Row};
 use crate::checker::Verdict;
 use crate::history::{Event, Kind};
@@ -19,7 +19,7 @@ const EVENTS_SHOWN_MAX: usize = 400;
 const LINE_CHARS_MAX: usize = 600;
 
 pub fn report(outcome: &Outcome, events: &[Event]) -> String {
-    let spells = spells(events);
+    let spells = periods(events);
     let title = format!("torture, seed {}", outcome.settings.seed);
     let page = html! {
         (DOCTYPE)
@@ -67,7 +67,7 @@ fn reasons(title: &str, reasons: &[String]) -> Markup {
     }
 }
 
-fn time_line(outcome: &Outcome, spells: &[Spell]) -> Markup {
+fn time_line(outcome: &Outcome, spells: &[Period]) -> Markup {
     let seconds = outcome.measures.by_second.len();
     let kinds: BTreeSet<&str> = spells.iter().map(|spell| spell.kind.as_str()).collect();
     let row = |kind: &str| Row {
@@ -116,7 +116,7 @@ fn time_line(outcome: &Outcome, spells: &[Spell]) -> Markup {
     }
 }
 
-fn bar(spell: &Spell) -> (f64, f64, String) {
+fn bar(spell: &Period) -> (f64, f64, String) {
     let from = spell.begun_ns as f64 / NS;
     let to = spell.healed_ns.map_or(f64::MAX, |healed| healed as f64 / NS);
     let lasted = spell
@@ -133,7 +133,7 @@ fn ms(us: u32) -> f64 {
     f64::from(us) / 1000.0
 }
 
-fn faults(outcome: &Outcome, spells: &[Spell]) -> Markup {
+fn faults(outcome: &Outcome, spells: &[Period]) -> Markup {
     html! {
         section {
             h2 { "Faults" }

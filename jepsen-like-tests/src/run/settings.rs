@@ -36,12 +36,12 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub fn lasts(&self) -> Duration {
+    pub fn duration(&self) -> Duration {
         Duration::from_secs(self.seconds)
     }
 
     /// Returns the command line that repeats this run, as closely as timing allows.
-    pub fn replay(&self) -> String {
+    pub fn replay_command(&self) -> String {
         let list = |names: &[String]| match names.is_empty() {
             true => "none".to_owned(),
             false => names.join(","),

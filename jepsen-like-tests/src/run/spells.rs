@@ -36,7 +36,7 @@ struct Note {
 
 /// One fault or fault-free period, from its start to its end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Spell {
+pub struct Period {
     /// A number counted from 0, shared between faults and fault-free periods.
     pub id: u64,
     pub kind: String,
@@ -88,8 +88,8 @@ fn write(history: &History, kind: &str, note: &Note, error: Option<String>) {
 }
 
 /// Returns all faults and fault-free periods of a history, in order of their start. Skips other nemesis events.
-pub fn spells(events: &[Event]) -> Vec<Spell> {
-    let mut spells: BTreeMap<u64, Spell> = BTreeMap::new();
+pub fn periods(events: &[Event]) -> Vec<Period> {
+    let mut spells: BTreeMap<u64, Period> = BTreeMap::new();
     for event in events {
         let (Process::Fault(_), Some(value)) = (event.process, &event.value) else {
             continue;
@@ -99,7 +99,7 @@ pub fn spells(events: &[Event]) -> Vec<Spell> {
         };
         match note.step {
             Step::Begin => {
-                let spell = Spell {
+                let spell = Period {
                     id: note.fault,
                     kind: event.f.clone(),
                     what: note.what,
@@ -121,8 +121,8 @@ pub fn spells(events: &[Event]) -> Vec<Spell> {
 }
 
 /// Returns the faults of a history, without the fault-free periods.
-pub fn faults(events: &[Event]) -> Vec<Spell> {
-    let mut spells = spells(events);
+pub fn faults(events: &[Event]) -> Vec<Period> {
+    let mut spells = periods(events);
     spells.retain(|spell| spell.kind != QUIET);
     spells
 }
@@ -139,7 +139,7 @@ mod tests {
         history.fault("kill", Some(3));
         heal(&history, "kill", 0, None);
         let events = history.events();
-        let spells = spells(&events);
+        let spells = periods(&events);
         assert_eq!(spells.len(), 2);
         assert_eq!(
             (spells[0].kind.as_str(), spells[0].nodes.as_slice()),

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use serde_json::json;
 
 use super::asking::{Client, Reply, seq_of};
-use super::shared_rooms::Writes;
+use super::shared_rooms::RoomWriter;
 use crate::history::{Entry, Kind, SEND};
 use crate::http::Call;
 use crate::workload::messages;
@@ -14,26 +14,26 @@ use crate::workload::messages;
 pub(super) struct Append;
 
 #[async_trait]
-impl Writes for Append {
+impl RoomWriter for Append {
     fn name(&self) -> &'static str {
         "append"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "appends unique messages to several rooms and reads their newest pages, through all nodes"
     }
 
-    fn reads(&self) -> u32 {
+    fn read_one_in(&self) -> u32 {
         3
     }
 
     async fn write(&self, client: &mut Client, room: &str) -> Result<Option<u64>> {
-        let (node, text) = (client.node(), client.fresh());
+        let (node, text) = (client.node(), client.unique_name());
         let entry = Entry::of(room, node);
         let value = Some(json!(text));
         client.record(Kind::Invoke, SEND, Entry { value, ..entry.clone() });
         let call = Call::post(messages(room), &json!({ "text": text }));
-        match client.ask(node, call).await? {
+        match client.send(node, call).await? {
             Reply::Decided(answer) if answer.status == 201 => {
                 let seq = Some(seq_of(&answer)?);
                 client.record(Kind::Ok, SEND, Entry { seq, ..entry });

@@ -9,12 +9,12 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
-use super::Stage;
+use super::RunContext;
 use crate::history::{Entry, Kind, Process};
-use crate::http::{Answer, Call, NoAnswer};
+use crate::http::{Call, NoResponse, Response};
 
 /// The time-out of one attempt. A request that times out has an unknown outcome.
-pub(super) const ATTEMPT: Duration = Duration::from_secs(2);
+pub(super) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The extra time that a client waits for a response after the request's own time-out.
 const MARGIN: Duration = Duration::from_millis(500);
 /// How long a client avoids a node after a failed request, so that one paused node does not block all clients.
@@ -24,17 +24,17 @@ const ANY_NODE_ONE_IN: u32 = 16;
 /// The delay after a failed request, so that a cluster without a leader is not flooded. It is random, so that clients
 /// do not all retry at once.
 const BACK_OFF_MS: std::ops::Range<u64> = 20..100;
-/// The delay between two attempts in `well`.
+/// The delay between two attempts in `retry_until_status`.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long preparing and draining wait for the cluster to be healthy.
-pub(super) const WELL: Duration = Duration::from_secs(30);
+pub(super) const HEALTHY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The meaning of a response, according to the API's documentation.
 #[derive(Debug)]
 pub(super) enum Reply {
     /// The request succeeded, or was refused because of the stored state. A retry with the same idempotency key would
     /// get the same result.
-    Decided(Answer),
+    Decided(Response),
     /// The request certainly had no effect.
     NotApplied(String),
     /// The request may have taken effect, or may still do so.
@@ -42,11 +42,11 @@ pub(super) enum Reply {
 }
 
 /// Classifies a response. Returns an error if the response or the workload's request violates the API.
-pub(super) fn sort_out(answer: Result<Answer, NoAnswer>) -> Result<Reply> {
+pub(super) fn classify(answer: Result<Response, NoResponse>) -> Result<Reply> {
     let answer = match answer {
         Ok(answer) => answer,
-        Err(error @ NoAnswer::NotSent(_)) => return Ok(Reply::NotApplied(error.to_string())),
-        Err(error @ NoAnswer::Unknown(_)) => return Ok(Reply::Unknown(error.to_string())),
+        Err(error @ NoResponse::NotSent(_)) => return Ok(Reply::NotApplied(error.to_string())),
+        Err(error @ NoResponse::Unknown(_)) => return Ok(Reply::Unknown(error.to_string())),
     };
     let json = answer.json().unwrap_or_default();
     let outcome = json.get("outcome").and_then(Value::as_str);
@@ -60,21 +60,21 @@ pub(super) fn sort_out(answer: Result<Answer, NoAnswer>) -> Result<Reply> {
 
 /// Returns whether the response is a replay for a retried request. A replay shows the entity's current state, not its
 /// state right after the change.
-pub(super) fn is_replayed(answer: &Answer) -> bool {
+pub(super) fn is_replayed(answer: &Response) -> bool {
     answer.header("Idempotency-Replayed") == Some("true")
 }
 
 /// Returns the seq that a sent message was given.
-pub(super) fn seq_of(answer: &Answer) -> Result<u64> {
+pub(super) fn seq_of(answer: &Response) -> Result<u64> {
     let seq = answer.json()?.get("seq").and_then(Value::as_u64);
     seq.with_context(|| format!("a message without its seq: {answer}"))
 }
 
 /// One client. Its operations are recorded in the history under its `process`.
 pub(super) struct Client {
-    pub(super) stage: Arc<Stage>,
+    pub(super) stage: Arc<RunContext>,
     pub(super) process: Process,
-    pub(super) dice: ChaCha8Rng,
+    pub(super) rng: ChaCha8Rng,
     /// The client's unique name, which is the prefix of its keys and texts.
     pub(super) name: String,
     asked: u64,
@@ -84,7 +84,7 @@ pub(super) struct Client {
 
 impl Client {
     /// Creates a client. The pair of `kind` and `number` must be unique within the run.
-    pub(super) fn new(stage: &Arc<Stage>, kind: &str, number: u64) -> Self {
+    pub(super) fn new(stage: &Arc<RunContext>, kind: &str, number: u64) -> Self {
         let mut dice = ChaCha8Rng::seed_from_u64(stage.seed);
         let kind_salt = kind
             .bytes()
@@ -93,7 +93,7 @@ impl Client {
         Self {
             stage: stage.clone(),
             process: stage.history.new_client(),
-            dice,
+            rng: dice,
             name: format!("{kind}{number}"),
             asked: 0,
             avoided: BTreeMap::new(),
@@ -110,20 +110,20 @@ impl Client {
         self.avoided.retain(|_, until| *until > now);
         let mut nodes = self.stage.cluster.ids();
         let any_serves = nodes.iter().any(|node| !self.avoided.contains_key(node));
-        if any_serves && !self.dice.random_ratio(1, ANY_NODE_ONE_IN) {
+        if any_serves && !self.rng.random_ratio(1, ANY_NODE_ONE_IN) {
             nodes.retain(|node| !self.avoided.contains_key(node));
         }
-        nodes[self.dice.random_range(0..nodes.len())]
+        nodes[self.rng.random_range(0..nodes.len())]
     }
 
     /// Returns a new unique string, for use as a text, an idempotency key or a lock owner.
-    pub(super) fn fresh(&mut self) -> String {
+    pub(super) fn unique_name(&mut self) -> String {
         self.asked += 1;
         format!("{}-{}", self.name, self.asked)
     }
 
     pub(super) fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
-        &from[self.dice.random_range(0..from.len())]
+        &from[self.rng.random_range(0..from.len())]
     }
 
     pub(super) fn record(&mut self, kind: Kind, f: &str, entry: Entry) {
@@ -154,43 +154,43 @@ impl Client {
     }
 
     /// Avoids the node for a while.
-    pub(super) fn shun(&mut self, node: u64) {
+    pub(super) fn avoid(&mut self, node: u64) {
         self.avoided.insert(node, Instant::now() + AVOID_FOR);
     }
 
-    /// Sends the call to the node once, with the time-out [`ATTEMPT`].
-    pub(super) async fn ask(&mut self, node: u64, call: Call) -> Result<Reply> {
-        self.ask_for(node, call, Duration::ZERO).await
+    /// Sends the call to the node once, with the time-out [`ATTEMPT_TIMEOUT`].
+    pub(super) async fn send(&mut self, node: u64, call: Call) -> Result<Reply> {
+        self.send_with_wait(node, call, Duration::ZERO).await
     }
 
-    /// Sends the call to the node once, with the time-out [`ATTEMPT`] plus `wait`.
-    pub(super) async fn ask_for(&mut self, node: u64, call: Call, wait: Duration) -> Result<Reply> {
-        let limit = ATTEMPT + wait + MARGIN;
-        let sent = self.stage.cluster.send(node, call.timeout(ATTEMPT + wait));
+    /// Sends the call to the node once, with the time-out [`ATTEMPT_TIMEOUT`] plus `wait`.
+    pub(super) async fn send_with_wait(&mut self, node: u64, call: Call, wait: Duration) -> Result<Reply> {
+        let limit = ATTEMPT_TIMEOUT + wait + MARGIN;
+        let sent = self.stage.cluster.send(node, call.timeout(ATTEMPT_TIMEOUT + wait));
         let answer = tokio::time::timeout(limit, sent).await;
         if !matches!(&answer, Ok(Ok(answer)) if answer.status < 500) {
-            self.shun(node);
+            self.avoid(node);
         }
         match answer {
-            Ok(answer) => sort_out(answer),
+            Ok(answer) => classify(answer),
             Err(_) => Ok(Reply::Unknown(format!("no answer within {limit:?}"))),
         }
     }
 
     /// Sends the call with an idempotency key, and retries on random nodes until the outcome is known or `wait +
-    /// patience` has passed. Each attempt may take [`ATTEMPT`] plus `wait`.
-    pub(super) async fn settle(
+    /// patience` has passed. Each attempt may take [`ATTEMPT_TIMEOUT`] plus `wait`.
+    pub(super) async fn send_until_decided(
         &mut self,
         mut node: u64,
         call: Call,
         wait: Duration,
         patience: Duration,
     ) -> Result<Reply> {
-        let call = call.key(&self.fresh());
+        let call = call.key(&self.unique_name());
         let until = Instant::now() + wait + patience;
         let mut unknown = None;
         loop {
-            match self.ask_for(node, call.clone(), wait).await? {
+            match self.send_with_wait(node, call.clone(), wait).await? {
                 Reply::Decided(answer) => return Ok(Reply::Decided(answer)),
                 reply if Instant::now() >= until => {
                     return Ok(unknown.map_or(reply, Reply::Unknown));
@@ -204,26 +204,26 @@ impl Client {
     }
 
     pub(super) async fn back_off(&mut self) {
-        let wait = self.dice.random_range(BACK_OFF_MS);
+        let wait = self.rng.random_range(BACK_OFF_MS);
         tokio::time::sleep(Duration::from_millis(wait)).await;
     }
 
     /// Sleeps for a random time of at most `up_to`.
     pub(super) async fn pause(&mut self, up_to: Duration) {
-        let pause = up_to.mul_f64(self.dice.random_range(0.0..1.0));
+        let pause = up_to.mul_f64(self.rng.random_range(0.0..1.0));
         tokio::time::sleep(pause).await;
     }
 }
 
 /// Returns the cluster's first node. Use this only while the cluster is healthy.
-pub(super) fn any_node(stage: &Stage) -> Result<u64> {
+pub(super) fn first_node(stage: &RunContext) -> Result<u64> {
     stage.cluster.ids().first().copied().context("a cluster has nodes")
 }
 
-/// Retries the call until the response has this status, for at most `WELL`. Use this only while no faults are active.
-pub(super) async fn well(stage: &Stage, node: u64, call: Call, status: u16) -> Result<Answer> {
+/// Retries the call until the response has this status, for at most `HEALTHY_TIMEOUT`. Use this only while no faults are active.
+pub(super) async fn retry_until_status(stage: &RunContext, node: u64, call: Call, status: u16) -> Result<Response> {
     let asked = format!("{} {}", call.method, call.path);
-    let until = Instant::now() + WELL;
+    let until = Instant::now() + HEALTHY_TIMEOUT;
     loop {
         let reason = match stage.cluster.send(node, call.clone()).await {
             Ok(answer) if answer.status == status => return Ok(answer),
@@ -232,7 +232,7 @@ pub(super) async fn well(stage: &Stage, node: u64, call: Call, status: u16) -> R
         };
         ensure!(
             Instant::now() < until,
-            "{asked}: not within {WELL:?}; last result: {reason}"
+            "{asked}: not within {HEALTHY_TIMEOUT:?}; last result: {reason}"
         );
         tokio::time::sleep(RETRY_DELAY).await;
     }

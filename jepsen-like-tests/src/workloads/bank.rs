@@ -13,12 +13,12 @@ use rand::RngExt;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::asking::{ATTEMPT, Client, Reply, any_node, well};
-use super::{Stage, Workload};
+use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, first_node, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::bank::{Balances, Bank as BankChecker, DRAIN, LEDGER, OPEN, READ, TRANSFER, Transfer};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call, encoded};
+use crate::http::{Call, Response, encoded};
 
 const CLIENTS: u64 = 4;
 /// The number of accounts. It is small, so that transfers conflict and all accounts fit on one page.
@@ -50,7 +50,7 @@ struct Record {
 }
 
 impl Page {
-    fn of(answer: &Answer) -> Result<Self> {
+    fn of(answer: &Response) -> Result<Self> {
         serde_json::from_slice(&answer.body).with_context(|| format!("not a page of records: {answer}"))
     }
 
@@ -66,12 +66,12 @@ impl Workload for Bank {
         "bank"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "transfers between records by transactions, and reads of all accounts at once"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
-        let (mut client, node) = (Client::new(stage, "bank-first", 0), any_node(stage)?);
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
+        let (mut client, node) = (Client::new(stage, "bank-first", 0), first_node(stage)?);
         let account = |number| (format!("account-{number}"), FIRST_BALANCE);
         let balances: Balances = (0..ACCOUNTS).map(account).collect();
         let puts: Vec<Value> = balances
@@ -81,26 +81,26 @@ impl Workload for Bank {
         let (entry, value) = (Entry::of(KEY, node), Some(json!(balances)));
         client.record(Kind::Invoke, OPEN, Entry { value, ..entry.clone() });
         // This retries, because a new cluster accepts transactions only after its cluster version has been raised.
-        well(stage, node, Call::post("/v1/txn", &json!({ "then": puts })), 200).await?;
+        retry_until_status(stage, node, Call::post("/v1/txn", &json!({ "then": puts })), 200).await?;
         client.record(Kind::Ok, OPEN, entry);
         Ok(())
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| work(Client::new(stage, "bank", number)).boxed();
         (0..CLIENTS).map(client).collect()
     }
 
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         let mut client = Client::new(stage, "bank-end", 0);
         for node in stage.cluster.ids() {
             let entry = Entry::of(&format!("node {node}"), node);
             client.record(Kind::Invoke, DRAIN, entry.clone());
-            let answer = well(stage, node, Call::get(ACCOUNTS_PATH), 200).await?;
+            let answer = retry_until_status(stage, node, Call::get(ACCOUNTS_PATH), 200).await?;
             let value = Some(Page::of(&answer)?.balances());
             client.record(Kind::Ok, DRAIN, Entry { value, ..entry });
         }
-        let entry = Entry::of(KEY, any_node(stage)?);
+        let entry = Entry::of(KEY, first_node(stage)?);
         client.record(Kind::Invoke, LEDGER, entry.clone());
         let value = Some(json!(ledger(stage).await?));
         client.record(Kind::Ok, LEDGER, Entry { value, ..entry });
@@ -129,14 +129,14 @@ async fn work(mut client: Client) -> Result<()> {
 async fn read(client: &mut Client, opened: &mut Option<String>) -> Result<Option<Vec<Record>>> {
     let node = client.node();
     let call = match opened {
-        Some(position) if client.dice.random_bool(0.5) => {
+        Some(position) if client.rng.random_bool(0.5) => {
             Call::get(format!("{ACCOUNTS_PATH}?level=local")).min_position(position)
         }
         _ => Call::get(ACCOUNTS_PATH),
     };
     let entry = Entry::of(KEY, node);
     client.record(Kind::Invoke, READ, entry.clone());
-    match client.ask(node, call).await? {
+    match client.send(node, call).await? {
         Reply::Decided(answer) => {
             let page = Page::of(&answer)?;
             opened.get_or_insert(answer.position()?);
@@ -153,16 +153,20 @@ async fn read(client: &mut Client, opened: &mut Option<String>) -> Result<Option
 }
 
 async fn transfer(client: &mut Client, accounts: &[Record]) -> Result<()> {
-    let first = client.dice.random_range(0..accounts.len());
-    let second = (first + client.dice.random_range(1..accounts.len())) % accounts.len();
+    let first = client.rng.random_range(0..accounts.len());
+    let second = (first + client.rng.random_range(1..accounts.len())) % accounts.len();
     let (from, to) = (&accounts[first], &accounts[second]);
-    let (node, name, amount) = (client.node(), client.fresh(), client.dice.random_range(1..=AMOUNT_MAX));
+    let (node, name, amount) = (
+        client.node(),
+        client.unique_name(),
+        client.rng.random_range(1..=AMOUNT_MAX),
+    );
     let mut operations = vec![
         put(ACCOUNTS_PATH, &from.key, from.value - amount),
         put(LEDGER_PATH, &name, amount),
         put(ACCOUNTS_PATH, &to.key, to.value + amount),
     ];
-    let is_spoiled = client.dice.random_ratio(1, SPOILED_ONE_IN);
+    let is_spoiled = client.rng.random_ratio(1, SPOILED_ONE_IN);
     if is_spoiled {
         let send = json!({ "method": "POST", "path": "/v1/rooms/no-such-room/messages", "body": { "text": name } });
         operations.insert(2, send);
@@ -172,7 +176,9 @@ async fn transfer(client: &mut Client, accounts: &[Record]) -> Result<()> {
     let (from, to) = (from.key.clone(), to.key.clone());
     let (entry, value) = (Entry::of(&name, node), Some(json!(Transfer { from, to, amount })));
     client.record(Kind::Invoke, TRANSFER, Entry { value, ..entry.clone() });
-    let reply = client.settle(node, call, Duration::ZERO, ATTEMPT).await?;
+    let reply = client
+        .send_until_decided(node, call, Duration::ZERO, ATTEMPT_TIMEOUT)
+        .await?;
     if let Reply::Decided(answer) = &reply {
         let succeeded = answer.json()?["succeeded"].as_bool();
         let is_possible = match succeeded {
@@ -193,10 +199,10 @@ fn put(collection: &str, key: &str, value: i64) -> Value {
     json!({ "method": "PUT", "path": format!("{collection}/{key}"), "body": { "value": value } })
 }
 
-async fn ledger(stage: &Stage) -> Result<Vec<String>> {
+async fn ledger(stage: &RunContext) -> Result<Vec<String>> {
     let (mut names, mut path) = (Vec::new(), LEDGER_PATH.to_owned());
     loop {
-        let page = Page::of(&well(stage, any_node(stage)?, Call::get(path), 200).await?)?;
+        let page = Page::of(&retry_until_status(stage, first_node(stage)?, Call::get(path), 200).await?)?;
         names.extend(page.records.into_iter().map(|record| record.key));
         match page.next_cursor {
             Some(cursor) => path = format!("{LEDGER_PATH}?cursor={}", encoded(&cursor)),

@@ -9,7 +9,7 @@ use rand::RngExt;
 use serde_json::{Value, json};
 
 use super::asking::{Client, Reply};
-use super::shared_rooms::Writes;
+use super::shared_rooms::RoomWriter;
 use crate::history::{BATCH, Entry, Kind};
 use crate::http::Call;
 use crate::workload::messages;
@@ -20,30 +20,30 @@ const MESSAGES: RangeInclusive<usize> = 2..=12;
 pub(super) struct Batches;
 
 #[async_trait]
-impl Writes for Batches {
+impl RoomWriter for Batches {
     fn name(&self) -> &'static str {
         "batches"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "sends several messages in one request, and checks that no read sees only some of them"
     }
 
-    fn reads(&self) -> u32 {
+    fn read_one_in(&self) -> u32 {
         3
     }
 
     async fn write(&self, client: &mut Client, room: &str) -> Result<Option<u64>> {
-        let (node, name) = (client.node(), client.fresh());
+        let (node, name) = (client.node(), client.unique_name());
         let entry = Entry::of(room, node);
-        let texts: Vec<String> = (0..client.dice.random_range(MESSAGES))
+        let texts: Vec<String> = (0..client.rng.random_range(MESSAGES))
             .map(|number| format!("{name}-{number}"))
             .collect();
         let body: Vec<Value> = texts.iter().map(|text| json!({ "text": text })).collect();
         let value = Some(json!(texts));
         client.record(Kind::Invoke, BATCH, Entry { value, ..entry.clone() });
         let call = Call::post(format!("{}/batch", messages(room)), &json!({ "messages": body }));
-        match client.ask(node, call).await? {
+        match client.send(node, call).await? {
             Reply::Decided(answer) if answer.status == 201 => {
                 let seqs = answer.json()?.get("seqs").cloned();
                 let seqs = seqs.with_context(|| format!("a batch without its seqs: {answer}"))?;

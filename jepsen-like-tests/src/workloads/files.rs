@@ -10,8 +10,8 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::asking::{ATTEMPT, Client, Reply, well};
-use super::{Stage, Workload};
+use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::files::{DRAIN, Drained, Files as FileChecker, READ, UPLOAD};
 use crate::history::{Entry, Kind};
@@ -48,26 +48,26 @@ impl Workload for Files {
         "files"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "clients that upload files at one node, and download new and old ones at others"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         // This retries, because a new cluster accepts files only after its cluster version has been raised.
         for node in stage.cluster.ids() {
-            well(stage, node, uploads::upload(b"the first"), 201).await?;
+            retry_until_status(stage, node, uploads::upload(b"the first"), 201).await?;
         }
         Ok(())
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| -> BoxFuture<'static, Result<()>> {
             Box::pin(self.clone().work(Client::new(stage, "file", number)))
         };
         (0..CLIENTS).map(client).collect()
     }
 
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         let files = self.acknowledged().clone();
         let mut client = Client::new(stage, "file-end", 0);
         // Inspect all disks first, because a download makes a node fetch a missing file.
@@ -88,7 +88,7 @@ impl Workload for Files {
             let entry = Entry::of(&format!("node {node}"), node);
             client.record(Kind::Invoke, DRAIN, entry.clone());
             for file in &files {
-                if well(stage, node, download(&file.id), 200).await?.body == file.bytes() {
+                if retry_until_status(stage, node, download(&file.id), 200).await?.body == file.bytes() {
                     drained.served.insert(file.name.clone());
                 }
             }
@@ -112,7 +112,7 @@ impl Files {
         while !client.is_stopping() {
             let new = upload(&mut client).await?;
             self.acknowledged().extend(new.clone());
-            let old = self.acknowledged().choose(&mut client.dice).cloned();
+            let old = self.acknowledged().choose(&mut client.rng).cloned();
             for file in new.into_iter().chain(old) {
                 read(&mut client, &file).await?;
             }
@@ -123,16 +123,16 @@ impl Files {
 }
 
 async fn upload(client: &mut Client) -> Result<Option<Uploaded>> {
-    let (node, name) = (client.node(), client.fresh());
-    let length = match client.dice.random_ratio(1, LARGE_ONE_IN) {
-        true => client.dice.random_range(1..=LARGE_BYTES_MAX),
-        false => client.dice.random_range(1..=SMALL_BYTES_MAX),
+    let (node, name) = (client.node(), client.unique_name());
+    let length = match client.rng.random_ratio(1, LARGE_ONE_IN) {
+        true => client.rng.random_range(1..=LARGE_BYTES_MAX),
+        false => client.rng.random_range(1..=SMALL_BYTES_MAX),
     };
     let (bytes, entry) = (uploads::bytes(&name, length), Entry::of(&name, node));
     let value = Some(json!(sha256(&bytes)));
     client.record(Kind::Invoke, UPLOAD, Entry { value, ..entry.clone() });
     match client
-        .settle(node, uploads::upload(&bytes), Duration::ZERO, ATTEMPT)
+        .send_until_decided(node, uploads::upload(&bytes), Duration::ZERO, ATTEMPT_TIMEOUT)
         .await?
     {
         Reply::Decided(answer) if answer.status == 201 => {
@@ -153,7 +153,7 @@ async fn read(client: &mut Client, file: &Uploaded) -> Result<()> {
     let node = client.node();
     let entry = Entry::of(&file.name, node);
     client.record(Kind::Invoke, READ, entry.clone());
-    match client.ask(node, download(&file.id)).await? {
+    match client.send(node, download(&file.id)).await? {
         Reply::Decided(answer) => {
             let value = Some(match answer.status {
                 200 => json!(sha256(&answer.body)),

@@ -33,7 +33,7 @@ pub const CLIENTS: u64 = 6;
 
 /// The context that all clients of a run share.
 #[derive(Debug)]
-pub struct Stage {
+pub struct RunContext {
     pub cluster: Arc<Cluster>,
     pub history: Arc<History>,
     /// The run's seed. Each client derives its own random numbers from it.
@@ -43,7 +43,7 @@ pub struct Stage {
     stopping: AtomicBool,
 }
 
-impl Stage {
+impl RunContext {
     /// Creates a stage with [`CLIENTS`] clients per workload.
     pub fn new(cluster: Arc<Cluster>, history: Arc<History>, seed: u64) -> Arc<Self> {
         Self::with_clients(cluster, history, seed, CLIENTS)
@@ -75,23 +75,23 @@ pub trait Workload: Send + Sync {
     fn name(&self) -> &'static str;
 
     /// Returns a one-line description of what the clients do.
-    fn about(&self) -> &'static str;
+    fn description(&self) -> &'static str;
 
     /// Returns whether the nodes must be allowed to send requests to the workload:
     /// [`crate::cluster::Options::receiver`].
-    fn receives(&self) -> bool {
+    fn needs_receiver(&self) -> bool {
         false
     }
 
     /// Creates the rooms, users and locks that the clients use. Runs before the first fault.
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()>;
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()>;
 
     /// Returns the clients. Each one runs until the stage is stopping, whatever the cluster does. An error fails the
     /// run: it means a bug in the workload, or a response that violates the API.
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>>;
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>>;
 
     /// Records the final state of each node. Runs after the faults, when all nodes are healthy again.
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()>;
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()>;
 
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
 }

@@ -11,13 +11,13 @@ use rand::RngExt;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::asking::{Client, Reply, is_replayed, well};
-use super::{Stage, Workload};
+use super::asking::{Client, Reply, is_replayed, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::register::{CAS, READ, RegisterChecker, WRITE};
 use crate::checker::windows::Windows;
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call, encoded};
+use crate::http::{Call, Response, encoded};
 
 /// The number of registers. It is small, so that clients conflict, but more than one, because all registers share one
 /// order of revs.
@@ -38,17 +38,17 @@ impl Workload for Registers {
         "register"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "reads, writes and compare-and-sets (If-Match) of a few registers through all nodes"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         for number in 0..REGISTERS {
             let mut client = Client::new(stage, "register-begin", number as u64);
-            let (name, value, node) = (register(number), client.fresh(), client.node());
+            let (name, value, node) = (register(number), client.unique_name(), client.node());
             client.record(Kind::Invoke, WRITE, of(&name, Some(json!(value))));
             let call = Call::post("/v1/users", &json!({ "user": name, "display_name": value }));
-            let answer = well(stage, node, call.key(&value), 201).await?;
+            let answer = retry_until_status(stage, node, call.key(&value), 201).await?;
             let (_, rev) = value_and_rev(&answer)?;
             let rev = Some(rev);
             client.record(Kind::Ok, WRITE, Entry { rev, ..of(&name, None) });
@@ -56,7 +56,7 @@ impl Workload for Registers {
         Ok(())
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| -> BoxFuture<'static, Result<()>> {
             let client = Client::new(stage, "register", number);
             let retry_for = if number % 2 == 0 { RETRY_FOR } else { Duration::ZERO };
@@ -74,7 +74,7 @@ impl Workload for Registers {
     }
 
     /// Reads each register once more from each node.
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         for node in stage.cluster.ids() {
             let mut client = Client::new(stage, "register-end", node);
             for name in (0..REGISTERS).map(register) {
@@ -83,7 +83,7 @@ impl Workload for Registers {
                     ..of(&name, None)
                 };
                 client.record(Kind::Invoke, READ, entry.clone());
-                let answer = well(stage, node, Call::get(path(&name)), 200).await?;
+                let answer = retry_until_status(stage, node, Call::get(path(&name)), 200).await?;
                 let (value, rev) = value_and_rev(&answer)?;
                 let (value, rev) = (Some(json!(value)), Some(rev));
                 client.record(Kind::Ok, READ, Entry { value, rev, ..entry });
@@ -115,7 +115,7 @@ fn of(name: &str, value: Option<Value>) -> Entry {
 }
 
 /// Returns the register's value and rev from a response.
-fn value_and_rev(answer: &Answer) -> Result<(String, u64)> {
+fn value_and_rev(answer: &Response) -> Result<(String, u64)> {
     let user = answer.json()?;
     let value = user.get("display_name").and_then(Value::as_str);
     let rev = user.get("rev").and_then(Value::as_u64);
@@ -133,8 +133,8 @@ struct User {
 impl User {
     async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
-            let number = self.client.dice.random_range(0..REGISTERS);
-            match (self.client.dice.random_range(0..10), self.last_revs[number]) {
+            let number = self.client.rng.random_range(0..REGISTERS);
+            match (self.client.rng.random_range(0..10), self.last_revs[number]) {
                 (0..4, _) | (6.., None) => self.read(number).await?,
                 (4..6, _) => self.write(number, None).await?,
                 (_, rev) => self.write(number, rev).await?,
@@ -151,7 +151,7 @@ impl User {
             ..of(&name, None)
         };
         self.client.record(Kind::Invoke, READ, entry.clone());
-        match self.client.ask(node, Call::get(path(&name))).await? {
+        match self.client.send(node, Call::get(path(&name))).await? {
             Reply::Decided(answer) if answer.status == 200 => {
                 let (value, rev) = value_and_rev(&answer)?;
                 self.last_revs[number] = Some(rev);
@@ -170,7 +170,7 @@ impl User {
 
     /// Writes a new value. With `if_rev`, the write succeeds only if the register is at that rev.
     async fn write(&mut self, number: usize, if_rev: Option<u64>) -> Result<()> {
-        let (name, node, text) = (register(number), self.client.node(), self.client.fresh());
+        let (name, node, text) = (register(number), self.client.node(), self.client.unique_name());
         let mut call = Call::new(Method::PATCH, path(&name)).json(&json!({ "display_name": text }));
         let (f, value) = match if_rev {
             Some(rev) => {
@@ -185,7 +185,11 @@ impl User {
         };
         let value = Some(value);
         self.client.record(Kind::Invoke, f, Entry { value, ..entry.clone() });
-        match self.client.settle(node, call, Duration::ZERO, self.retry_for).await? {
+        match self
+            .client
+            .send_until_decided(node, call, Duration::ZERO, self.retry_for)
+            .await?
+        {
             Reply::Decided(answer) if answer.status == 200 => {
                 let (value, rev) = value_and_rev(&answer)?;
                 if value != text {

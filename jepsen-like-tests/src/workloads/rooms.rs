@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
 use serde_json::json;
 
-use super::Stage;
+use super::RunContext;
 use super::asking::{Client, Reply};
 use crate::checker::operation::hash_of;
 use crate::history::{DRAIN, Entry, Kind};
@@ -20,7 +20,7 @@ use crate::workload::whole_room;
 /// The number of messages at which clients move to the next room.
 const ROOM_MESSAGES: u64 = 2000;
 /// The number of rooms in use at the same time. Each room has several clients, and each client uses several rooms.
-pub(super) const LANES: usize = 4;
+pub(super) const ACTIVE_ROOMS: usize = 4;
 /// The time-out for a healthy cluster to serve one linearizable read.
 const POSITION_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -29,12 +29,12 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(super) struct Rooms {
     prefix: &'static str,
-    lanes: [Lane; LANES],
+    lanes: [RoomSequence; ACTIVE_ROOMS],
 }
 
 /// A sequence of rooms, of which one is in use at a time.
 #[derive(Debug, Default)]
-struct Lane {
+struct RoomSequence {
     /// The number of the room in use.
     current: AtomicU64,
     /// Set while one client creates the next room. The other clients keep using the current one.
@@ -59,9 +59,9 @@ impl Rooms {
         self.name(lane, self.lanes[lane].current.load(Ordering::Acquire))
     }
 
-    pub(super) async fn prepare(&self, stage: &Stage) -> Result<()> {
+    pub(super) async fn prepare(&self, stage: &RunContext) -> Result<()> {
         let first = *stage.cluster.ids().first().context("a cluster has nodes")?;
-        for lane in 0..LANES {
+        for lane in 0..ACTIVE_ROOMS {
             stage.cluster.create_room(first, &self.room(lane)).await?;
         }
         Ok(())
@@ -69,8 +69,8 @@ impl Rooms {
 
     /// Switches the lane to a new room if `seq` shows that `room` is full. If the new room cannot be created, the next
     /// client tries again.
-    pub(super) async fn turn(&self, client: &mut Client, lane: usize, room: &str, seq: u64) -> Result<()> {
-        let Lane { current, switching } = &self.lanes[lane];
+    pub(super) async fn rotate_if_full(&self, client: &mut Client, lane: usize, room: &str, seq: u64) -> Result<()> {
+        let RoomSequence { current, switching } = &self.lanes[lane];
         if seq < ROOM_MESSAGES || self.room(lane) != room || switching.swap(true, Ordering::AcqRel) {
             return Ok(());
         }
@@ -89,7 +89,7 @@ impl Rooms {
         let body = json!({ "room": room, "kind": "public" });
         let call = Call::post("/v1/rooms", &body).key(&format!("make-{room}"));
         let node = client.node();
-        Ok(matches!(client.ask(node, call).await?, Reply::Decided(answer) if answer.status == 201))
+        Ok(matches!(client.send(node, call).await?, Reply::Decided(answer) if answer.status == 201))
     }
 
     /// Returns every room that has been used.
@@ -103,7 +103,7 @@ impl Rooms {
     }
 
     /// Reads every room completely from every node, once the node has caught up.
-    pub(super) async fn drain(&self, stage: &Stage) -> Result<()> {
+    pub(super) async fn drain(&self, stage: &RunContext) -> Result<()> {
         let nodes = stage.cluster.ids();
         let position = position(stage).await?;
         for room in self.used() {
@@ -122,7 +122,13 @@ impl Rooms {
 }
 
 /// Records one node's copy of a room. A copy that equals an earlier node's is recorded as a reference and a hash.
-fn record_drain(stage: &Stage, node: u64, room: &str, page: Vec<(u64, String)>, seen: &mut BTreeMap<u64, Vec<(u64, String)>>) {
+fn record_drain(
+    stage: &RunContext,
+    node: u64,
+    room: &str,
+    page: Vec<(u64, String)>,
+    seen: &mut BTreeMap<u64, Vec<(u64, String)>>,
+) {
     let process = stage.history.new_client();
     let key = Some(room.to_owned());
     let begun = Entry {
@@ -151,7 +157,7 @@ fn record_drain(stage: &Stage, node: u64, room: &str, page: Vec<(u64, String)>, 
 }
 
 /// Returns a position that covers all acknowledged writes.
-async fn position(stage: &Stage) -> Result<String> {
+async fn position(stage: &RunContext) -> Result<String> {
     let first = *stage.cluster.ids().first().context("a cluster has nodes")?;
     let until = Instant::now() + POSITION_TIMEOUT;
     let answer = loop {

@@ -7,7 +7,7 @@ use rand::RngExt;
 use serde_json::json;
 
 use super::asking::{Client, Reply, is_replayed, seq_of};
-use super::shared_rooms::Writes;
+use super::shared_rooms::RoomWriter;
 use crate::history::{Entry, Kind, SEND};
 use crate::http::Call;
 use crate::workload::messages;
@@ -18,23 +18,23 @@ const RESEND_ONE_IN: u32 = 4;
 pub(super) struct Sends;
 
 #[async_trait]
-impl Writes for Sends {
+impl RoomWriter for Sends {
     fn name(&self) -> &'static str {
         "sends"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "sends each message, under its key, to one node after the other until it is acknowledged"
     }
 
-    fn reads(&self) -> u32 {
+    fn read_one_in(&self) -> u32 {
         0
     }
 
     /// Sends one message, as a single operation from the first attempt to the acknowledgement. Returns `None` if the
     /// run ends first.
     async fn write(&self, client: &mut Client, room: &str) -> Result<Option<u64>> {
-        let text = client.fresh();
+        let text = client.unique_name();
         let call = keyed(client, room, &text);
         let begun = Entry {
             key: Some(room.to_owned()),
@@ -45,12 +45,12 @@ impl Writes for Sends {
         let mut open = None;
         loop {
             let node = client.node();
-            match client.ask(node, call.clone()).await? {
+            match client.send(node, call.clone()).await? {
                 Reply::Decided(answer) if answer.status == 201 => {
                     let seq = seq_of(&answer)?;
                     let done = Entry::of(room, node);
                     client.record(Kind::Ok, SEND, Entry { seq: Some(seq), ..done });
-                    if client.dice.random_ratio(1, RESEND_ONE_IN) {
+                    if client.rng.random_ratio(1, RESEND_ONE_IN) {
                         resend(client, call, seq).await?;
                     }
                     return Ok(Some(seq));
@@ -73,7 +73,7 @@ impl Writes for Sends {
 /// Returns a call that is deduplicated by `client_id`, by idempotency key, or by both, chosen at random.
 fn keyed(client: &mut Client, room: &str, text: &str) -> Call {
     let by_id = json!({ "text": text, "client_id": text });
-    match client.dice.random_range(0..3) {
+    match client.rng.random_range(0..3) {
         0 => Call::post(messages(room), &by_id),
         1 => Call::post(messages(room), &json!({ "text": text })).key(text),
         _ => Call::post(messages(room), &by_id).key(text),
@@ -84,7 +84,7 @@ fn keyed(client: &mut Client, room: &str, text: &str) -> Call {
 /// the history.
 async fn resend(client: &mut Client, call: Call, seq: u64) -> Result<()> {
     let node = client.node();
-    if let Reply::Decided(answer) = client.ask(node, call).await? {
+    if let Reply::Decided(answer) = client.send(node, call).await? {
         let replayed = is_replayed(&answer);
         ensure!(
             answer.status == 201 && replayed && seq_of(&answer)? == seq,

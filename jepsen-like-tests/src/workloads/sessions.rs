@@ -11,12 +11,12 @@ use rand::RngExt;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::asking::{ATTEMPT, Client, Reply, is_replayed, well};
-use super::{Stage, Workload};
+use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, is_replayed, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::sessions::{READ, Sessions as SessionChecker, WRITE};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call, encoded};
+use crate::http::{Call, Response, encoded};
 use crate::workload::messages;
 
 const CLIENTS: u64 = 4;
@@ -37,28 +37,28 @@ impl Workload for Sessions {
         "sessions"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "clients that write at one node and read at another, mostly its own copy, with X-Quorate-Min-Position"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         let mut client = Client::new(stage, "session-begin", 0);
         for key in keys() {
-            let (value, node) = (client.fresh(), client.node());
+            let (value, node) = (client.unique_name(), client.node());
             let call = match &key {
                 Key::User(user) => Call::post("/v1/users", &json!({ "user": user, "display_name": value })),
                 Key::Room(room) => Call::post("/v1/rooms", &json!({ "room": room, "kind": "public" })),
             };
-            well(stage, node, call.key(&value), 201).await?;
+            retry_until_status(stage, node, call.key(&value), 201).await?;
             if let Key::Room(_) = &key {
                 let (call, status) = key.write(&value);
-                well(stage, node, call.key(&client.fresh()), status).await?;
+                retry_until_status(stage, node, call.key(&client.unique_name()), status).await?;
             }
         }
         Ok(())
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| -> BoxFuture<'static, Result<()>> {
             let client = Client::new(stage, "session", number);
             Box::pin(work(client))
@@ -66,7 +66,7 @@ impl Workload for Sessions {
         (0..CLIENTS).map(client).collect()
     }
 
-    async fn drain(&self, _: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, _: &Arc<RunContext>) -> Result<()> {
         Ok(())
     }
 
@@ -114,7 +114,7 @@ impl Key {
 
     /// Returns whether the response to a write shows the written value. Always `true` for a message, whose response has
     /// only its seq.
-    fn shows(&self, answer: &Answer, value: &str) -> Result<bool> {
+    fn shows(&self, answer: &Response, value: &str) -> Result<bool> {
         match self {
             Self::User(_) => Ok(self.value_and_rev(answer)?.0 == value),
             Self::Room(_) => Ok(true),
@@ -122,7 +122,7 @@ impl Key {
     }
 
     /// Returns the rev from the response to a write. For a room, the message's seq serves as the rev.
-    fn rev_written(&self, answer: &Answer) -> Result<u64> {
+    fn rev_written(&self, answer: &Response) -> Result<u64> {
         let field = match self {
             Self::User(_) => "rev",
             Self::Room(_) => "seq",
@@ -132,7 +132,7 @@ impl Key {
     }
 
     /// Returns the value and rev from the response to a read.
-    fn value_and_rev(&self, answer: &Answer) -> Result<(String, u64)> {
+    fn value_and_rev(&self, answer: &Response) -> Result<(String, u64)> {
         let json = answer.json()?;
         let (entity, rev, value) = match self {
             Self::User(_) => (Some(&json), "rev", "display_name"),
@@ -155,7 +155,7 @@ async fn work(mut client: Client) -> Result<()> {
         }
         left -= 1;
         let (key, process) = (client.pick(&keys).clone(), client.process);
-        if client.dice.random_bool(0.3) {
+        if client.rng.random_bool(0.3) {
             write(&mut client, &key, &mut position).await?;
         } else {
             read(&mut client, &key, &mut position).await?;
@@ -170,7 +170,7 @@ async fn work(mut client: Client) -> Result<()> {
 }
 
 async fn write(client: &mut Client, key: &Key, position: &mut Option<String>) -> Result<()> {
-    let (node, value) = (client.node(), client.fresh());
+    let (node, value) = (client.node(), client.unique_name());
     let entry = Entry {
         key: Some(key.name().to_owned()),
         node: Some(node),
@@ -186,7 +186,10 @@ async fn write(client: &mut Client, key: &Key, position: &mut Option<String>) ->
         },
     );
     let (call, status) = key.write(&value);
-    match client.settle(node, call, Duration::ZERO, ATTEMPT).await? {
+    match client
+        .send_until_decided(node, call, Duration::ZERO, ATTEMPT_TIMEOUT)
+        .await?
+    {
         Reply::Decided(answer) if answer.status == status => {
             if !key.shows(&answer, &value)? {
                 ensure!(
@@ -212,7 +215,7 @@ async fn write(client: &mut Client, key: &Key, position: &mut Option<String>) ->
 
 async fn read(client: &mut Client, key: &Key, position: &mut Option<String>) -> Result<()> {
     let node = client.node();
-    let level = if client.dice.random_bool(0.9) {
+    let level = if client.rng.random_bool(0.9) {
         "local"
     } else {
         "linearizable"
@@ -227,7 +230,7 @@ async fn read(client: &mut Client, key: &Key, position: &mut Option<String>) -> 
         ..Entry::default()
     };
     client.record(Kind::Invoke, READ, entry.clone());
-    match client.ask(node, call).await? {
+    match client.send(node, call).await? {
         Reply::Decided(answer) if answer.status == 200 => {
             let (value, rev) = key.value_and_rev(&answer)?;
             *position = Some(answer.position()?);

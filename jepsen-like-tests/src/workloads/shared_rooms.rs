@@ -11,8 +11,8 @@ use rand::RngExt;
 use serde_json::json;
 
 use super::asking::{Client, Reply};
-use super::rooms::{LANES, Rooms};
-use super::{Stage, Workload};
+use super::rooms::{ACTIVE_ROOMS, Rooms};
+use super::{RunContext, Workload};
 use crate::checker::{Checker, room};
 use crate::history::{Entry, Kind, READ};
 use crate::http::Call;
@@ -25,14 +25,14 @@ const PAGE_MAX: u64 = 6;
 
 /// The part of a shared-rooms workload that differs between workloads.
 #[async_trait]
-pub(super) trait Writes: Send + Sync + 'static {
+pub(super) trait RoomWriter: Send + Sync + 'static {
     /// Returns the workload's name, which is also the prefix of its room names.
     fn name(&self) -> &'static str;
 
-    fn about(&self) -> &'static str;
+    fn description(&self) -> &'static str;
 
     /// Returns n such that one in n operations is a read, or 0 for no reads.
-    fn reads(&self) -> u32;
+    fn read_one_in(&self) -> u32;
 
     /// Writes one or more messages to the room. Returns the seq of the last one, if it is known.
     async fn write(&self, client: &mut Client, room: &str) -> Result<Option<u64>>;
@@ -43,7 +43,7 @@ pub(super) struct SharedRooms<W> {
     rooms: Arc<Rooms>,
 }
 
-impl<W: Writes> SharedRooms<W> {
+impl<W: RoomWriter> SharedRooms<W> {
     pub(super) fn new(writes: W) -> Self {
         Self {
             rooms: Rooms::new(writes.name()),
@@ -53,20 +53,20 @@ impl<W: Writes> SharedRooms<W> {
 }
 
 #[async_trait]
-impl<W: Writes> Workload for SharedRooms<W> {
+impl<W: RoomWriter> Workload for SharedRooms<W> {
     fn name(&self) -> &'static str {
         self.writes.name()
     }
 
-    fn about(&self) -> &'static str {
-        self.writes.about()
+    fn description(&self) -> &'static str {
+        self.writes.description()
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         self.rooms.prepare(stage).await
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| {
             let client = Client::new(stage, self.name(), number);
             work(client, self.writes.clone(), self.rooms.clone()).boxed()
@@ -74,7 +74,7 @@ impl<W: Writes> Workload for SharedRooms<W> {
         (0..stage.clients).map(client).collect()
     }
 
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         self.rooms.drain(stage).await
     }
 
@@ -83,14 +83,14 @@ impl<W: Writes> Workload for SharedRooms<W> {
     }
 }
 
-async fn work(mut client: Client, writes: Arc<impl Writes>, rooms: Arc<Rooms>) -> Result<()> {
+async fn work(mut client: Client, writes: Arc<impl RoomWriter>, rooms: Arc<Rooms>) -> Result<()> {
     while !client.is_stopping() {
-        let lane = client.dice.random_range(0..LANES);
+        let lane = client.rng.random_range(0..ACTIVE_ROOMS);
         let room = rooms.room(lane);
-        if writes.reads() > 0 && client.dice.random_ratio(1, writes.reads()) {
+        if writes.read_one_in() > 0 && client.rng.random_ratio(1, writes.read_one_in()) {
             read(&mut client, &room).await?;
         } else if let Some(seq) = writes.write(&mut client, &room).await? {
-            rooms.turn(&mut client, lane, &room, seq).await?;
+            rooms.rotate_if_full(&mut client, lane, &room, seq).await?;
         }
         tokio::time::sleep(THINK).await;
     }
@@ -100,11 +100,11 @@ async fn work(mut client: Client, writes: Arc<impl Writes>, rooms: Arc<Rooms>) -
 /// Reads the newest page of the room.
 async fn read(client: &mut Client, room: &str) -> Result<()> {
     let node = client.node();
-    let limit = client.dice.random_range(1..=PAGE_MAX);
+    let limit = client.rng.random_range(1..=PAGE_MAX);
     let entry = Entry::of(room, node);
     client.record(Kind::Invoke, READ, entry.clone());
     let call = Call::get(format!("{}?limit={limit}", messages(room)));
-    match client.ask(node, call).await? {
+    match client.send(node, call).await? {
         Reply::Decided(answer) => {
             let level = answer.header("X-Quorate-Level");
             ensure!(

@@ -11,14 +11,14 @@ use rand::RngExt;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::asking::{ATTEMPT, Client, Reply, is_replayed, well};
-use super::{Stage, Workload};
+use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, is_replayed, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
-use crate::checker::streams::{Begin, DRAIN, EDIT, Frame, READ, REDACT, SEND, Streams as StreamChecker};
+use crate::checker::streams::{DRAIN, EDIT, Frame, READ, REDACT, SEND, StreamStart, Streams as StreamChecker};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, encoded};
 use crate::stream::{self, Stream};
-use crate::wait::Patience;
+use crate::wait::Deadline;
 use crate::workload::messages;
 
 const ROOMS: u64 = 2;
@@ -46,21 +46,21 @@ impl Workload for Streams {
         "streams"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "subscribers of rooms that are cut off and resume at other nodes, while writers send, edit and redact"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         let mut client = Client::new(stage, "stream-begin", 0);
         for room in rooms() {
-            let (node, key) = (client.node(), client.fresh());
+            let (node, key) = (client.node(), client.unique_name());
             let call = Call::post("/v1/rooms", &json!({ "room": room, "kind": "public" }));
-            well(stage, node, call.key(&key), 201).await?;
+            retry_until_status(stage, node, call.key(&key), 201).await?;
         }
         Ok(())
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let writer =
             |number| -> BoxFuture<'static, Result<()>> { Box::pin(write(Client::new(stage, "stream-writer", number))) };
         let subscriber = |number| -> BoxFuture<'static, Result<()>> {
@@ -74,17 +74,19 @@ impl Workload for Streams {
     }
 
     /// Reads every room from every node, both by pages and as a stream.
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         let nodes = stage.cluster.ids();
         let first = *nodes.first().context("a cluster has nodes")?;
-        let position = well(stage, first, Call::get("/v1/rooms"), 200).await?.position()?;
+        let position = retry_until_status(stage, first, Call::get("/v1/rooms"), 200)
+            .await?
+            .position()?;
         for node in nodes {
             for room in rooms() {
                 let mut client = Client::new(stage, "stream-end", node);
                 let last = drain_pages(&mut client, node, &room, &position).await?;
                 let mut subscriber = Subscriber::new(client, 0);
                 subscriber.room = room;
-                let patience = Patience::new("the stream reaches the end of the room", DRAINED_WITHIN);
+                let patience = Deadline::new("the stream reaches the end of the room", DRAINED_WITHIN);
                 while subscriber.at.after < last {
                     let begun = subscriber.connect(node, Cut::Behind(last)).await?;
                     ensure!(begun, "node {node} ends the stream early");
@@ -122,7 +124,7 @@ async fn drain_pages(client: &mut Client, node: u64, room: &str, position: &str)
     loop {
         let after = entries.last().map_or(0, |(seq, _)| *seq);
         let path = format!("{}?level=local&after={after}&limit={DRAIN_PAGE}", messages(room));
-        let page = well(&client.stage, node, Call::get(path).min_position(position), 200)
+        let page = retry_until_status(&client.stage, node, Call::get(path).min_position(position), 200)
             .await?
             .json()?;
         let shown = page
@@ -159,9 +161,9 @@ async fn write(mut client: Client) -> Result<()> {
     // Seqs that this writer sent, by room.
     let mut sent: Vec<Vec<u64>> = vec![Vec::new(); usize::try_from(ROOMS)?];
     while !client.is_stopping() {
-        let number = client.dice.random_range(0..ROOMS);
+        let number = client.rng.random_range(0..ROOMS);
         let (room, mine) = (room(number), &mut sent[usize::try_from(number)?]);
-        let (node, text, what) = (client.node(), client.fresh(), client.dice.random_range(0..100));
+        let (node, text, what) = (client.node(), client.unique_name(), client.rng.random_range(0..100));
         let recent = mine.len().saturating_sub(RECENT);
         let target = if mine.is_empty() {
             None
@@ -198,7 +200,10 @@ async fn write(mut client: Client) -> Result<()> {
             }
         };
         client.record(Kind::Invoke, f, Entry { value, ..entry.clone() });
-        match client.settle(node, call, Duration::ZERO, ATTEMPT).await? {
+        match client
+            .send_until_decided(node, call, Duration::ZERO, ATTEMPT_TIMEOUT)
+            .await?
+        {
             Reply::Decided(answer) if answer.status == status => {
                 let json = if status == 204 { Value::Null } else { answer.json()? };
                 if f == EDIT && text_of(&json).as_deref() != Some(text.as_str()) {
@@ -272,7 +277,7 @@ impl Subscriber {
 
     async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
-            match self.client.dice.random_range(0..100) {
+            match self.client.rng.random_range(0..100) {
                 // Resume by seq instead of by event id.
                 0..15 => self.at.id = None,
                 // Rewind to an event that was already received.
@@ -281,7 +286,7 @@ impl Subscriber {
             }
             let (node, cut) = (
                 self.client.node(),
-                Cut::After(self.client.dice.random_range(1..=FRAMES_MAX)),
+                Cut::After(self.client.rng.random_range(1..=FRAMES_MAX)),
             );
             if !self.connect(node, cut).await? {
                 self.client.back_off().await;
@@ -297,9 +302,12 @@ impl Subscriber {
         let (begin, call) = match &self.at.id {
             Some(id) => {
                 let rev = self.at.rev;
-                (Begin::Id { after, rev }, Call::get(path).header("Last-Event-ID", id))
+                (
+                    StreamStart::Id { after, rev },
+                    Call::get(path).header("Last-Event-ID", id),
+                )
             }
-            None => (Begin::Seq { after }, Call::get(format!("{path}?after={after}"))),
+            None => (StreamStart::Seq { after }, Call::get(format!("{path}?after={after}"))),
         };
         let entry = Entry {
             key: Some(self.room.clone()),
@@ -310,8 +318,9 @@ impl Subscriber {
         self.client.record(Kind::Invoke, READ, Entry { value, ..entry.clone() });
         let cluster = self.client.stage.cluster.clone();
         let url = cluster.url(node);
-        let opened = tokio::time::timeout(ATTEMPT, Stream::open(cluster.http(), &url, call)).await;
-        let error = match opened.unwrap_or_else(|_| Err(anyhow::anyhow!("the stream did not begin within {ATTEMPT:?}")))
+        let opened = tokio::time::timeout(ATTEMPT_TIMEOUT, Stream::open(cluster.http(), &url, call)).await;
+        let error = match opened
+            .unwrap_or_else(|_| Err(anyhow::anyhow!("the stream did not begin within {ATTEMPT_TIMEOUT:?}")))
         {
             Ok(Ok(mut stream)) => {
                 let (frames, error) = self.read(&mut stream, cut).await?;
@@ -328,7 +337,7 @@ impl Subscriber {
             Ok(Err(refused)) if refused.status == 404 => refused.to_string(),
             Ok(Err(refused)) => bail!("node {node} refuses the stream: {refused}"),
             Err(error) => {
-                self.client.shun(node);
+                self.client.avoid(node);
                 format!("{error:#}")
             }
         };
@@ -395,7 +404,13 @@ fn frame_of(event: &stream::Event) -> Result<(Frame, Option<u64>)> {
     let required = |number: Option<u64>| number.with_context(|| format!("an event without seq or rev: {event:?}"));
     let text = text_of(&event.data);
     Ok(match event.name.as_str() {
-        "message" => (Frame::Message { seq: required(seq)?, text }, None),
+        "message" => (
+            Frame::Message {
+                seq: required(seq)?,
+                text,
+            },
+            None,
+        ),
         "edit" => {
             let (seq, rev) = (required(seq)?, required(rev)?);
             (Frame::Edit { seq, rev, text }, Some(rev))

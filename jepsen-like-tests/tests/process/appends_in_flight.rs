@@ -7,7 +7,7 @@ use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::Chat;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn several_appends_are_in_flight_to_each_peer() {
@@ -17,7 +17,7 @@ async fn several_appends_are_in_flight_to_each_peer() {
     let load = Load::start(&chat, &cluster.ids(), 32, 0);
     for peer in cluster.others(leader) {
         let sample = format!("quorate_peer_appends_in_flight_max{{peer=\"{peer}\"}}");
-        eventually("more than one append is in flight", SOON, async || {
+        eventually("more than one append is in flight", WAIT_LIMIT, async || {
             let most = cluster
                 .metric(leader, &sample)
                 .await
@@ -32,5 +32,5 @@ async fn several_appends_are_in_flight_to_each_peer() {
         .unwrap();
     }
     load.stop().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 }

@@ -10,7 +10,7 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// Returns all audit lines of a node, including those of the rotated file.
 fn lines(folder: &Path, node: u64) -> Result<Vec<Value>> {
@@ -48,7 +48,7 @@ async fn every_node_logs_every_action_once() {
     let file = folder.join("{id}.jsonl");
     let args = ["--audit", file.to_str().unwrap(), "--trusted-proxy", "127.0.0.0/8"];
     let cluster = Cluster::options().serve_args(&args).start().await.unwrap();
-    eventually("all nodes have begun", SOON, async || {
+    eventually("all nodes have begun", WAIT_LIMIT, async || {
         for node in cluster.ids() {
             ensure!(!lines(folder, node)?.is_empty(), "not node {node}");
         }
@@ -59,7 +59,7 @@ async fn every_node_logs_every_action_once() {
 
     create(&cluster, 1, 0..20).await;
     // Kill node 3 when it has written some lines but has not yet recorded its progress.
-    eventually("node 3 writes", SOON, async || {
+    eventually("node 3 writes", WAIT_LIMIT, async || {
         ensure!(!actions(folder, 3)?.is_empty(), "nothing");
         Ok(())
     })
@@ -69,7 +69,7 @@ async fn every_node_logs_every_action_once() {
     std::fs::rename(folder.join("1.jsonl"), folder.join("1.jsonl.1")).unwrap();
     let leader = cluster.leader_among(&[1, 2]).await.unwrap();
     create(&cluster, leader, 20..40).await;
-    cluster.terminate(2, SOON).await.unwrap();
+    cluster.terminate(2, WAIT_LIMIT).await.unwrap();
     cluster.restart(3).unwrap();
     cluster.restart(2).unwrap();
     cluster.wait_ready(&[2, 3]).await.unwrap();
@@ -79,7 +79,7 @@ async fn every_node_logs_every_action_once() {
     let remove = Call::new(Method::DELETE, "/v1/rooms/7").as_user("nobody");
     cluster.expect(3, remove, 401).await.unwrap();
 
-    let all = eventually("all nodes have written all", SOON, async || {
+    let all = eventually("all nodes have written all", WAIT_LIMIT, async || {
         let all = actions(folder, 1)?;
         ensure!(all.len() >= 52, "node 1 has {}", all.len());
         for node in [2, 3] {

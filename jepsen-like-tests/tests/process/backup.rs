@@ -18,10 +18,10 @@ use quorate_torture::cluster::{Cluster, Process, built_binary};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, each_once, messages, whole_room};
+use quorate_torture::workload::{Chat, ensure_consecutive, messages, whole_room};
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const RUN_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -31,7 +31,7 @@ pub(crate) async fn quorate(cluster: &Cluster, args: &[&str], code: i32) -> Outp
     output
 }
 
-pub(crate) fn text(path: &Path) -> &str {
+pub(crate) fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
@@ -65,7 +65,7 @@ async fn texts(cluster: &Cluster, node: u64, room: &str) -> Vec<(String, String,
 }
 
 /// Prepares the data folder of a new cluster: creates an empty directory for each node except `with_data`.
-pub(crate) fn beginnings(folder: PathBuf, with_data: u64, nodes: u64) -> PathBuf {
+pub(crate) fn new_cluster_folder(folder: PathBuf, with_data: u64, nodes: u64) -> PathBuf {
     for node in (1..=nodes).filter(|node| *node != with_data) {
         std::fs::create_dir_all(folder.join(format!("node-{node}"))).unwrap();
     }
@@ -85,7 +85,7 @@ async fn assert_waits_for_peers_until_sigterm(cluster: &Cluster, dir: &Path) {
     let args = [
         ["serve", "--id"],
         ["2", "--data-dir"],
-        [text(dir), "--client-addr"],
+        [path_str(dir), "--client-addr"],
         ["127.0.0.1:0", "--peer-addr"],
         ["127.0.0.1:0", "--initial-cluster"],
     ];
@@ -93,14 +93,14 @@ async fn assert_waits_for_peers_until_sigterm(cluster: &Cluster, dir: &Path) {
     let log = cluster.folder().join("alone.log");
     let node = Process::new(built_binary().unwrap(), args.collect(), log);
     node.start().unwrap();
-    eventually("it waits for node 1", SOON, async || {
+    eventually("it waits for node 1", WAIT_LIMIT, async || {
         let log = node.log_since(0);
         log.contains("waiting for these nodes").then_some(()).ok_or(log)
     })
     .await
     .unwrap();
     node.signal(Signal::SIGTERM).unwrap();
-    let ended = node.wait_end(SOON).await.unwrap();
+    let ended = node.wait_exit(WAIT_LIMIT).await.unwrap();
     // The node must handle the signal, because the default action does not apply to process 1 of a container.
     assert_eq!(ended.code(), Some(0), "{ended}: {}", node.log_since(0));
 }
@@ -112,8 +112,8 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
     old.create_user(1, "ada").await.unwrap();
     old.create_room(1, "tea").await.unwrap();
     let chat = Chat::begin(old.clone(), &["hall"]).await.unwrap();
-    let load = Load::everywhere(&chat, 3, 1);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 3, 1);
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     say(&old, "tea", 100).await;
     let said = texts(&old, 2, "tea").await;
     let token = lock_token(&old, 1, "deploy").await;
@@ -128,18 +128,18 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
     let place = old.folder().join("backups");
     let key = old.folder().join("key");
     std::fs::write(&key, format!("{}\r\n", "5a".repeat(32))).unwrap();
-    let with_key = ["--key-file", text(&key)];
-    let create = [&["backup", "create", text(&place), "--keep", "1"][..], &with_key].concat();
+    let with_key = ["--key-file", path_str(&key)];
+    let create = [&["backup", "create", path_str(&place), "--keep", "1"][..], &with_key].concat();
     quorate(&old, &create, 0).await;
     load.stop().await.unwrap();
     quorate(&old, &create, 0).await;
-    let listed = quorate(&old, &["backup", "list", text(&place), "--output", "json"], 0).await;
+    let listed = quorate(&old, &["backup", "list", path_str(&place), "--output", "json"], 0).await;
     let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
     assert_eq!(listed["backups"].as_array().unwrap().len(), 1, "{listed}");
     let backup = place.join(listed["backups"][0]["backup"].as_str().unwrap());
 
     // `verify` detects a flipped bit in any file, and a wrong key.
-    let verify = [&["backup", "verify", text(&place)][..], &with_key].concat();
+    let verify = [&["backup", "verify", path_str(&place)][..], &with_key].concat();
     quorate(&old, &verify, 0).await;
     let files = std::fs::read_dir(&backup).unwrap().map(|file| file.unwrap().path());
     for file in files.collect::<Vec<_>>() {
@@ -150,21 +150,26 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
     }
     let other = old.folder().join("other-key");
     std::fs::write(&other, "5b".repeat(32)).unwrap();
-    let found = quorate(&old, &["backup", "verify", text(&place), "--key-file", text(&other)], 2).await;
+    let found = quorate(
+        &old,
+        &["backup", "verify", path_str(&place), "--key-file", path_str(&other)],
+        2,
+    )
+    .await;
     assert!(found.stderr.contains("not the key"), "{found:?}");
 
     // Restore one room into the running cluster.
     let room = Call::new(reqwest::Method::DELETE, "/v1/rooms/tea");
     old.expect(1, room, 204).await.unwrap();
-    let restore = [&["backup", "restore", text(&place)][..], &with_key].concat();
+    let restore = [&["backup", "restore", path_str(&place)][..], &with_key].concat();
     quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 0).await;
     assert_eq!(texts(&old, 3, "tea").await, said);
     quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 1).await;
 
     // Restore everything into a new cluster. Any node may hold the data, not only the first.
-    let folder = beginnings(old.folder().join("new"), 2, 5);
+    let folder = new_cluster_folder(old.folder().join("new"), 2, 5);
     let dir = folder.join("node-2");
-    quorate(&old, &[&restore[..], &["--data-dir", text(&dir)]].concat(), 0).await;
+    quorate(&old, &[&restore[..], &["--data-dir", path_str(&dir)]].concat(), 0).await;
     assert_waits_for_peers_until_sigterm(&old, &dir).await;
     let new = Cluster::options().nodes(5).tls(true).data(&folder);
     let new = new.start().await.unwrap();
@@ -177,7 +182,7 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
         .unwrap();
     let hall = whole_room(&new, 5, "hall", &now).await.unwrap();
     let seqs: Vec<u64> = hall.iter().map(|(seq, _)| *seq).collect();
-    each_once(&seqs, *seqs.last().unwrap()).unwrap();
+    ensure_consecutive(&seqs, *seqs.last().unwrap()).unwrap();
     assert!(seqs.len() as u64 >= acknowledged, "{} of {acknowledged}", seqs.len());
 
     let gone = Call::get("/v1/rooms/tea").min_position(&position);
@@ -203,14 +208,14 @@ async fn one_directory_of_three_starts_a_new_cluster_that_refuses_the_others() {
     old.kill_together(&old.ids()).await.unwrap();
 
     let left = old.node(leader).data().to_owned();
-    let dry = quorate(&old, &["recover", text(&left)], 0).await;
+    let dry = quorate(&old, &["recover", path_str(&left)], 0).await;
     assert!(
         dry.stdout.contains("this node led") && dry.stdout.contains("Nothing was changed"),
         "{dry:?}"
     );
-    let folder = beginnings(old.folder().join("new"), leader, 3);
+    let folder = new_cluster_folder(old.folder().join("new"), leader, 3);
     let into = folder.join(format!("node-{leader}"));
-    let recover = ["recover", text(&left), "--into", text(&into)];
+    let recover = ["recover", path_str(&left), "--into", path_str(&into)];
     quorate(&old, &recover, 2).await;
     assert!(!into.exists());
     quorate(&old, &[&recover[..], &["--accept-data-loss"]].concat(), 0).await;
@@ -231,7 +236,7 @@ async fn one_directory_of_three_starts_a_new_cluster_that_refuses_the_others() {
         .status();
     assert!(copied.unwrap().success());
     new.restart(late).unwrap();
-    eventually("the others say why", SOON, async || {
+    eventually("the others say why", WAIT_LIMIT, async || {
         let logs = new
             .others(late)
             .into_iter()
@@ -268,16 +273,16 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
     let part = format!("piece-000001-{}.part", "5a".repeat(32));
     std::fs::write(backup.join(part), "half of it").unwrap();
 
-    let create = ["backup", "create", text(&place), "--keep", "1", "--output", "json"];
+    let create = ["backup", "create", path_str(&place), "--keep", "1", "--output", "json"];
     let made = quorate(&cluster, &[&create[..], &["--scheduled", "1h"]].concat(), 0).await;
     let made: Value = serde_json::from_str(&made.stdout).unwrap();
     assert_eq!(made["backup"], name, "the unfinished backup must be resumed");
-    quorate(&cluster, &["backup", "verify", text(&place)], 0).await;
+    quorate(&cluster, &["backup", "verify", path_str(&place)], 0).await;
 
     // The node's metrics show the schedule, so that monitoring can detect a missed backup.
-    let every = format!("quorate_backup_every_seconds{{place=\"{}\"}}", text(&place));
+    let every = format!("quorate_backup_every_seconds{{place=\"{}\"}}", path_str(&place));
     let shown = async |seconds: Option<f64>| {
-        let shown = eventually("the node shows it", SOON, async || {
+        let shown = eventually("the node shows it", WAIT_LIMIT, async || {
             let shown = cluster.metric(1, &every).await.ok();
             if shown == seconds {
                 Ok(())
@@ -288,9 +293,9 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
         shown.await.unwrap();
     };
     shown(Some(3600.0)).await;
-    quorate(&cluster, &["backup", "unschedule", text(&place)], 0).await;
+    quorate(&cluster, &["backup", "unschedule", path_str(&place)], 0).await;
     shown(None).await;
-    quorate(&cluster, &["backup", "unschedule", text(&place)], 1).await;
+    quorate(&cluster, &["backup", "unschedule", path_str(&place)], 1).await;
 
     // If an old backup cannot be removed, the command fails, but the new backup is complete.
     std::fs::create_dir(backup.join("in the way")).unwrap();
@@ -299,7 +304,7 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
         made.stderr.contains("the new backup quorate-") && made.stderr.contains("is complete"),
         "{made:?}"
     );
-    quorate(&cluster, &["backup", "verify", text(&place)], 0).await;
+    quorate(&cluster, &["backup", "verify", path_str(&place)], 0).await;
 }
 
 /// Standard output is closed, as after `| head -1` or when a log collector has exited.
@@ -313,15 +318,15 @@ async fn a_closed_stdout_does_not_abort_a_command() {
         let (_, writer) = std::io::pipe().unwrap();
         cluster.cli(args).stdout(writer).spawn().unwrap()
     };
-    let mut schedule = unread(&["backup", "create", text(&place), "--every", "1s"]);
-    let second = eventually("a second backup begins", SOON, async || {
+    let mut schedule = unread(&["backup", "create", path_str(&place), "--every", "1s"]);
+    let second = eventually("a second backup begins", WAIT_LIMIT, async || {
         let backups = std::fs::read_dir(&place).into_iter().flatten().count();
         (backups > 1).then_some(()).ok_or(format!("{backups} backups"))
     });
     second.await.unwrap();
     schedule.kill().await.unwrap();
 
-    let restore = unread(&["backup", "restore", text(&place), "--room", "attic", "--to", "loft"]);
+    let restore = unread(&["backup", "restore", path_str(&place), "--room", "attic", "--to", "loft"]);
     cli::finish(restore, RUN_TIMEOUT).await.unwrap();
     let loft = cluster.expect(1, Call::get("/v1/rooms/loft"), 200).await.unwrap();
     assert_eq!(loft.json().unwrap()["attributes"]["restoring_from"], Value::Null);
@@ -382,7 +387,7 @@ async fn a_restored_room_admits_only_its_original_members() {
     }
     let before = senders(&cluster, "den").await;
     let place = cluster.folder().join("backups");
-    let made = quorate(&cluster, &["backup", "create", text(&place), "--output", "json"], 0).await;
+    let made = quorate(&cluster, &["backup", "create", path_str(&place), "--output", "json"], 0).await;
     let made: Value = serde_json::from_str(&made.stdout).unwrap();
 
     // Delete bob and create a different user with the same name.
@@ -391,7 +396,7 @@ async fn a_restored_room_admits_only_its_original_members() {
         cluster.expect(1, gone, 204).await.unwrap();
     }
     cluster.create_user(1, "bob").await.unwrap();
-    let restore = ["backup", "restore", text(&place), "--room", "den"];
+    let restore = ["backup", "restore", path_str(&place), "--room", "den"];
     let restored = quorate(&cluster, &restore, 0).await;
     let left_out = "were deleted, so they were not added to den: bob";
     assert!(restored.stderr.contains(left_out), "{restored:?}");
@@ -425,10 +430,10 @@ async fn a_restored_room_admits_only_its_original_members() {
     let work = cluster.folder().join("work");
     std::fs::create_dir(&work).unwrap();
     let node = silent_node();
-    let restore = [&restore[..], &["--work-dir", text(&work), "--endpoints", &node]].concat();
+    let restore = [&restore[..], &["--work-dir", path_str(&work), "--endpoints", &node]].concat();
     let restoring = cluster.bare_cli(&restore).spawn().unwrap();
     let unpacked = || std::fs::read_dir(&work).unwrap().next();
-    let dir = eventually("it unpacks", SOON, async || unpacked().ok_or("there is nothing")).await;
+    let dir = eventually("it unpacks", WAIT_LIMIT, async || unpacked().ok_or("there is nothing")).await;
     let mode = dir.unwrap().unwrap().metadata().unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o700);
     let pid = i32::try_from(restoring.id().unwrap()).unwrap();

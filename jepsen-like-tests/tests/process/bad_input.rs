@@ -2,7 +2,7 @@
 //! running.
 
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -75,7 +75,7 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
         assert_eq!(after, before, "{what} changed something");
     }
     for id in cluster.ids() {
-        assert!(cluster.node(id).process().runs());
+        assert!(cluster.node(id).process().is_running());
         cluster.wait_writable(id, "hall").await.unwrap();
     }
 }
@@ -93,7 +93,7 @@ async fn store(cluster: &Cluster, node: u64) -> (String, Vec<Value>) {
 }
 
 #[track_caller]
-fn assert_problem(answer: &Answer, status: u16, code: &str, what: &str) {
+fn assert_problem(answer: &Response, status: u16, code: &str, what: &str) {
     assert_eq!(
         (answer.status, answer.code().as_str()),
         (status, code),
@@ -473,8 +473,14 @@ fn non_members() -> Vec<Case> {
             Call::put(path("/members/bob"), &json!({ "role": "member" })),
         ),
     ];
-    let stranger =
-        |(what, call): (&str, Call)| case(&format!("a non-member {what}"), call.as_user("bob"), 403, "not_a_member");
+    let stranger = |(what, call): (&str, Call)| {
+        case(
+            &format!("a non-member {what}"),
+            call.as_user("bob"),
+            403,
+            "not_a_member",
+        )
+    };
     let mut cases: Vec<Case> = calls.into_iter().map(stranger).collect();
     let as_ann = json!({ "messages": [{ "text": "hi", "sender": "ann" }] });
     cases.push(case(

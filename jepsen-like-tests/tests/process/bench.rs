@@ -214,7 +214,7 @@ async fn failover_uses_the_given_kill_and_restart_commands() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bench_that_makes_no_sense_ends_with_2_and_one_that_reaches_nobody_with_1() {
+async fn invalid_arguments_exit_with_2_and_an_unreachable_cluster_with_1() {
     let cluster = Cluster::options().start().await.unwrap();
     for line in [
         "send --clients 0",

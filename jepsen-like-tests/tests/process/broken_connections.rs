@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::raw::{RawAnswer, exchange};
+use quorate_torture::raw::{RawResponse, exchange};
 
 /// Longer than the node's time-out for a stalled request.
 const CLOSED_WITHIN: Duration = Duration::from_secs(40);
@@ -50,11 +50,11 @@ async fn broken_requests_are_closed_and_change_nothing() {
     }
     let after = cluster.expect(node, Call::get("/v1/users"), 200).await.unwrap();
     assert_eq!(after.json().unwrap(), before.json().unwrap());
-    assert!(cluster.ids().iter().all(|id| cluster.node(*id).process().runs()));
+    assert!(cluster.ids().iter().all(|id| cluster.node(*id).process().is_running()));
 }
 
 #[track_caller]
-fn assert_refused(what: &str, answer: &RawAnswer) {
+fn assert_refused(what: &str, answer: &RawResponse) {
     assert!(
         answer.closed,
         "{what}: still open after {:?}: {}",

@@ -25,11 +25,11 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const KEY_ID: &str = "quorate";
 const SECRET: &str = "not a secret";
-const PLACE: &str = "s3://backups/chat";
+const DESTINATION: &str = "s3://backups/chat";
 /// The messages fill more than two pieces of a backup, however well the store compresses them.
 const MESSAGES: usize = 200;
 const MESSAGE_BYTES: usize = 60_000;
@@ -41,7 +41,7 @@ enum Handling {
     /// Respond with this status and body, without executing the request.
     Raw(u16, &'static str),
     /// Like `Raw`, but the body is an S3 error with this message.
-    Answer(u16, &'static str),
+    S3Error(u16, &'static str),
     Stall,
 }
 
@@ -79,7 +79,7 @@ impl Store {
                         let canned = match handling {
                             Handling::Serve => None,
                             Handling::Raw(status, body) => Some((status, body.to_owned())),
-                            Handling::Answer(status, message) => Some((
+                            Handling::S3Error(status, message) => Some((
                                 status,
                                 format!("<Error><Code>No</Code><Message>{message}</Message></Error>"),
                             )),
@@ -127,14 +127,14 @@ impl Store {
     }
 
     async fn quorate(&self, cluster: &Cluster, args: &[&str], code: i32) -> Output {
-        let output = cli::run(self.command(cluster, args), 3 * SOON).await.unwrap();
+        let output = cli::run(self.command(cluster, args), 3 * WAIT_LIMIT).await.unwrap();
         assert_eq!(output.code, Some(code), "{args:?}: {output:?}");
         output
     }
 
     async fn list(&self, cluster: &Cluster) -> Vec<(String, String)> {
         let listed = self
-            .quorate(cluster, &["backup", "list", PLACE, "--output", "json"], 0)
+            .quorate(cluster, &["backup", "list", DESTINATION, "--output", "json"], 0)
             .await;
         let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
         let word = |entry: &Value, name: &str| entry[name].as_str().unwrap().to_owned();
@@ -176,12 +176,12 @@ async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     fill(&cluster).await;
     let store = Store::start(cluster.folder().join("s3")).await;
-    let create = ["backup", "create", PLACE, "--keep", "1"];
+    let create = ["backup", "create", DESTINATION, "--keep", "1"];
 
     // Kill the command after one piece is stored. The next run resumes that backup.
     let mut interrupted = store.command(&cluster, &create).spawn().unwrap();
     store.pieces.add_permits(1);
-    eventually("a piece is stored", SOON, async || match store.stored().len() {
+    eventually("a piece is stored", WAIT_LIMIT, async || match store.stored().len() {
         1 => Ok(()),
         pieces => Err(format!("{pieces} pieces")),
     })
@@ -193,13 +193,13 @@ async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
         matches!(&unfinished[..], [(_, state)] if state == "unfinished"),
         "{unfinished:?}"
     );
-    store.quorate(&cluster, &["backup", "verify", PLACE], 1).await;
+    store.quorate(&cluster, &["backup", "verify", DESTINATION], 1).await;
     // The killed command's pending uploads may use up some of these permits.
     store.pieces.add_permits(1000);
     store.quorate(&cluster, &create, 0).await;
     let first = store.list(&cluster).await;
     assert_eq!(first, [(unfinished[0].0.clone(), "whole".to_owned())]);
-    store.quorate(&cluster, &["backup", "verify", PLACE], 0).await;
+    store.quorate(&cluster, &["backup", "verify", DESTINATION], 0).await;
 
     // A newer backup replaces the first one.
     store.quorate(&cluster, &create, 0).await;
@@ -207,7 +207,7 @@ async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
     assert!(second.len() == 1 && second[0].0 > first[0].0, "{first:?}, {second:?}");
 
     let data = cluster.folder().join("new/node-1");
-    let restore = ["backup", "restore", PLACE, "--data-dir", data.to_str().unwrap()];
+    let restore = ["backup", "restore", DESTINATION, "--data-dir", data.to_str().unwrap()];
     store.quorate(&cluster, &restore, 0).await;
     let new = Cluster::options().nodes(1).data(data.parent().unwrap());
     let new = new.start().await.unwrap();
@@ -219,7 +219,7 @@ async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 4;
     std::fs::write(piece, bytes).unwrap();
-    let found = store.quorate(&cluster, &["backup", "verify", PLACE], 1).await;
+    let found = store.quorate(&cluster, &["backup", "verify", DESTINATION], 1).await;
     assert!(found.stderr.contains("damaged"), "{found:?}");
 }
 
@@ -230,15 +230,21 @@ async fn denied_access_to_the_bucket_is_explained() {
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let store = Store::start(cluster.folder().join("s3")).await;
     for (name, value, place, code, said) in [
-        ("AWS_SECRET_ACCESS_KEY", "another", PLACE, 1, "SignatureDoesNotMatch"),
-        ("AWS_ACCESS_KEY_ID", "nobody", PLACE, 1, "NotSignedUp"),
+        (
+            "AWS_SECRET_ACCESS_KEY",
+            "another",
+            DESTINATION,
+            1,
+            "SignatureDoesNotMatch",
+        ),
+        ("AWS_ACCESS_KEY_ID", "nobody", DESTINATION, 1, "NotSignedUp"),
         ("AWS_ACCESS_KEY_ID", KEY_ID, "s3://elsewhere", 1, "NoSuchBucket"),
-        ("AWS_ACCESS_KEY_ID", "", PLACE, 2, "set AWS_ACCESS_KEY_ID"),
+        ("AWS_ACCESS_KEY_ID", "", DESTINATION, 2, "set AWS_ACCESS_KEY_ID"),
     ] {
         for verb in ["create", "list"] {
             let mut command = store.command(&cluster, &["backup", verb, place]);
             command.env(name, value);
-            let output = cli::run(command, SOON).await.unwrap();
+            let output = cli::run(command, WAIT_LIMIT).await.unwrap();
             assert_eq!(output.code, Some(code), "{verb}: {output:?}");
             let lines = output.stderr.trim().lines().count();
             assert!(output.stderr.contains(said) && lines == 1, "{verb}: {output:?}");

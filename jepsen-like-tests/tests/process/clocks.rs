@@ -7,13 +7,13 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const YEAR_S: i64 = 365 * 86_400;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_clock_jumps_stamps_the_time_of_the_others() {
-    let cluster = Cluster::options().levers().start().await.unwrap();
+    let cluster = Cluster::options().preload_fault_libraries().start().await.unwrap();
     if let Err(why) = cluster.has_movable_clocks() {
         return eprintln!("SKIPPED a_leader_whose_clock_jumps_stamps_the_time_of_the_others: {why}");
     }
@@ -24,11 +24,11 @@ async fn a_leader_whose_clock_jumps_stamps_the_time_of_the_others() {
         let sent = cluster.expect(leader, call, 201).await.unwrap().json().unwrap();
         let sent_at: Timestamp = sent["sent_at"].as_str().unwrap().parse().unwrap();
         let error = sent_at.duration_since(Timestamp::now()).unsigned_abs();
-        assert!(error < SOON, "it was stamped {sent_at}");
+        assert!(error < WAIT_LIMIT, "it was stamped {sent_at}");
     };
     for offset_s in [-YEAR_S, YEAR_S] {
         cluster.set_clock(leader, offset_s).unwrap();
-        eventually("the node knows that its clock is wrong", SOON, async || {
+        eventually("the node knows that its clock is wrong", WAIT_LIMIT, async || {
             let shown = cluster.metric(leader, "quorate_clock_offset_seconds").await?;
             anyhow::ensure!((shown - offset_s as f64).abs() < 2.0, "{shown}");
             Ok(())
@@ -40,7 +40,7 @@ async fn a_leader_whose_clock_jumps_stamps_the_time_of_the_others() {
     // The last known clock of a node that is down still counts towards the majority.
     cluster.kill(cluster.others(leader)[0]).await.unwrap();
     send().await;
-    eventually("the node warns of its clock", SOON, async || {
+    eventually("the node warns of its clock", WAIT_LIMIT, async || {
         let log = cluster.node(leader).process().log_since(0);
         log.contains("clock differs").then_some(()).ok_or("not yet")
     })

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// Longer than the 30 s for which a command retries by default.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
@@ -50,7 +50,10 @@ async fn exit_codes_say_done_refused_usage_or_unknown() {
     ] {
         let output = quorate(&cluster, &refused).await;
         assert_eq!(output.code, Some(1), "{refused:?}: {output:?}");
-        assert!(!output.stderr.is_empty(), "{refused:?}: a refusal must print its reason");
+        assert!(
+            !output.stderr.is_empty(),
+            "{refused:?}: a refusal must print its reason"
+        );
     }
     for usage in [
         vec!["send", "hall"],
@@ -89,7 +92,7 @@ async fn a_message_is_edited_shown_and_redacted() {
     let mut tail = command.stderr(Stdio::inherit()).spawn().unwrap();
     let mut lines = BufReader::new(tail.stdout.take().unwrap()).lines();
     let mut shown = async || {
-        let line = tokio::time::timeout(SOON, lines.next_line()).await;
+        let line = tokio::time::timeout(WAIT_LIMIT, lines.next_line()).await;
         line.expect("tail prints a line").unwrap().expect("tail keeps running")
     };
     assert!(shown().await.ends_with("<ann> helo"));
@@ -164,7 +167,7 @@ async fn tail_follows_across_a_dead_leader_and_shows_each_message_once() {
             |client_id: &str| Call::post(messages("hall"), &json!({ "text": client_id, "client_id": client_id }));
         sent += 1;
         let text = format!("m{sent}");
-        eventually("the message is committed", SOON, async || {
+        eventually("the message is committed", WAIT_LIMIT, async || {
             match cluster.send(node, call(&text)).await {
                 Ok(answer) if answer.status == 201 => Ok(()),
                 Ok(answer) => Err(answer.to_string()),
@@ -194,16 +197,13 @@ async fn tail_follows_across_a_dead_leader_and_shows_each_message_once() {
         last = send(alive[turn % 2]).await;
     }
     for expected in first + 1..=last {
-        let line = tokio::time::timeout(SOON, lines.next_line()).await;
+        let line = tokio::time::timeout(WAIT_LIMIT, lines.next_line()).await;
         let line = line
             .unwrap_or_else(|_| panic!("seq {expected} of {last} was not printed"))
             .unwrap();
         assert_eq!(seq_of(&line.expect("tail keeps running")), expected);
     }
-    assert!(
-        tail.try_wait().unwrap().is_none(),
-        "tail must run until it is stopped"
-    );
+    assert!(tail.try_wait().unwrap().is_none(), "tail must run until it is stopped");
 }
 
 fn seq_of(line: &str) -> u64 {

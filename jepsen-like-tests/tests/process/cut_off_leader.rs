@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, Sent, messages, page_of};
+use quorate_torture::workload::{Chat, SendOutcome, messages, page_of};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const TIMEOUT: Duration = Duration::from_millis(1000);
 
@@ -22,13 +22,13 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     // Clients read and write on all nodes, including the old leader, before, during and after the partition.
     let load = Load::start(&chat, &others, 2, 1);
     let load_on_old = Load::start(&chat, &[old], 1, 2);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
 
     chat.history.fault("isolate", Some(old));
     cluster.network().isolate(old);
     let new = cluster.leader_after(old).await.unwrap();
     let process = chat.history.new_client();
-    let Sent::Committed { seq, position } = chat.send(process, new, "hall", SOON).await else {
+    let SendOutcome::Committed { seq, position } = chat.send(process, new, "hall", WAIT_LIMIT).await else {
         panic!("the new leader did not commit the message")
     };
 
@@ -53,14 +53,17 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     // The old leader must not acknowledge a write either.
     let process = chat.history.new_client();
     let refused = chat.send(process, old, "hall", TIMEOUT).await;
-    assert!(matches!(refused, Sent::Refused(_) | Sent::Unknown(_)), "{refused:?}");
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    assert!(
+        matches!(refused, SendOutcome::Refused(_) | SendOutcome::Unknown(_)),
+        "{refused:?}"
+    );
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
 
     chat.history.fault("heal", None);
     cluster.network().heal();
-    let call = local.min_position(&position).timeout(SOON);
+    let call = local.min_position(&position).timeout(WAIT_LIMIT);
     cluster.expect(old, call, 200).await.unwrap();
-    eventually("the old leader follows the new one", SOON, async || {
+    eventually("the old leader follows the new one", WAIT_LIMIT, async || {
         let read = chat
             .read(process, old, "hall", TIMEOUT)
             .await
@@ -73,10 +76,10 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     })
     .await
     .unwrap();
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
     load_on_old.stop().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(
         verdict.acknowledged >= 150 && verdict.reads >= 50,
         "too little happened: {verdict}"
@@ -92,18 +95,18 @@ async fn a_leader_that_receives_nothing_is_replaced() {
     let old = cluster.leader().await.unwrap();
     let others = cluster.others(old);
     let load = Load::start(&chat, &others, 4, 2);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     chat.history.fault("deafen", Some(old));
     for other in &others {
         cluster.network().cut_one_way(*other, old);
     }
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     chat.history.fault("heal", None);
     cluster.network().heal();
     cluster.wait_all_ready().await.unwrap();
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 }
 
 /// A follower whose messages are lost cannot be elected. Pre-vote must keep it from raising its term, or it would
@@ -115,14 +118,14 @@ async fn a_muted_follower_and_reset_connections_stop_nothing() {
     let leader = cluster.leader().await.unwrap();
     let followers = cluster.others(leader);
     let load = Load::start(&chat, &[leader], 4, 2);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     chat.history.fault("mute", Some(followers[0]));
     cluster.network().cut_one_way(followers[0], leader);
     cluster.network().cut_one_way(followers[0], followers[1]);
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     let muted = cluster.expect(followers[0], Call::get("/livez"), 200).await.unwrap();
     let led = cluster.expect(leader, Call::get("/livez"), 200).await.unwrap();
-    let term = |answer: &Answer| {
+    let term = |answer: &Response| {
         answer
             .header("X-Quorate-Term")
             .and_then(|term| term.parse::<u64>().ok())
@@ -141,9 +144,9 @@ async fn a_muted_follower_and_reset_connections_stop_nothing() {
                 cluster.network().reset(from, to);
             }
         }
-        chat.wait_acknowledged(20, SOON).await.unwrap();
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
     }
     load.stop().await.unwrap();
     cluster.wait_all_ready().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 }

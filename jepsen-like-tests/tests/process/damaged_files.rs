@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use quorate_torture::cluster::{Cluster, Newcomer};
+use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::{Chat, fill};
 use serde_json::json;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// Keeps the log short, so that a node cannot rebuild its state from the log.
 const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
@@ -105,7 +105,7 @@ impl Victim {
         fill(&cluster, 1, "archive", ARCHIVE_BYTES, 3).await.unwrap();
         let id = cluster.others(cluster.leader().await.unwrap())[0];
         let load = Load::start(&chat, &cluster.others(id), 1, 1);
-        chat.wait_acknowledged(200, SOON).await.unwrap();
+        chat.wait_acknowledged(200, WAIT_LIMIT).await.unwrap();
         for id in cluster.ids() {
             cluster.take_snapshot(id).await.unwrap();
         }
@@ -128,7 +128,7 @@ impl Victim {
 
     /// Restarts the node and lets it work until it has all kinds of files. Then kills it and copies its directory.
     async fn fresh(&mut self) {
-        if self.cluster.node(self.id).process().runs() {
+        if self.cluster.node(self.id).process().is_running() {
             self.cluster.kill(self.id).await.unwrap();
         }
         self.cluster.restart(self.id).unwrap();
@@ -137,7 +137,7 @@ impl Victim {
         self.cluster.wait_writable(via, "side").await.unwrap();
         self.confirmed = format!("confirmed-{:032x}", rand::random::<u128>());
         let message = json!({ "text": self.confirmed, "client_id": self.confirmed });
-        let position = eventually("the message is committed", SOON, async || {
+        let position = eventually("the message is committed", WAIT_LIMIT, async || {
             let send = Call::post("/v1/rooms/side/messages", &message);
             let answer = self.cluster.expect(via, send, 201).await;
             answer
@@ -148,11 +148,11 @@ impl Victim {
         .unwrap();
         let there = Call::get("/v1/rooms/side?level=local")
             .min_position(&position)
-            .timeout(SOON);
+            .timeout(WAIT_LIMIT);
         self.cluster.expect(self.id, there, 200).await.unwrap();
         // The node may apply an entry before it has synced it, so wait for several more log writes.
         let mut seen = BTreeSet::new();
-        eventually("the log was written several times", SOON, async || {
+        eventually("the log was written several times", WAIT_LIMIT, async || {
             let mark = fs::read(self.dir().join("log.mark")).map_err(|error| error.to_string())?;
             seen.insert(mark);
             match seen.len() >= WRITES {
@@ -183,7 +183,7 @@ impl Victim {
         for (kind, damage) in cases {
             let outcome = self.damage(&kind, damage).await;
             println!("{kind}, {damage:?}: {outcome:?}");
-            self.chat.wait_acknowledged(5, SOON).await.unwrap();
+            self.chat.wait_acknowledged(5, WAIT_LIMIT).await.unwrap();
             outcomes.insert((kind, damage as u8), outcome);
         }
         outcomes
@@ -232,7 +232,7 @@ impl Victim {
             self.fresh().await;
             return Outcome::Whole;
         }
-        if node.process().runs() {
+        if node.process().is_running() {
             self.cluster.kill(self.id).await.unwrap();
         }
         let ended = node.process().ended();
@@ -249,7 +249,7 @@ impl Victim {
             self.replace().await;
             return Outcome::FoundLater;
         }
-        self.cluster.put_back(self.id, &self.good).unwrap();
+        self.cluster.restore_data(self.id, &self.good).unwrap();
         Outcome::StaysOut
     }
 
@@ -258,8 +258,12 @@ impl Victim {
     async fn reported_state_error(&self) -> Option<String> {
         let node = self.cluster.node(self.id);
         let via = self.cluster.others(self.id)[0];
-        eventually("the states are compared", SOON, async || {
-            let compared = self.cluster.compare(via).await.map_err(|error| format!("{error:#}"))?;
+        eventually("the states are compared", WAIT_LIMIT, async || {
+            let compared = self
+                .cluster
+                .state_hashes(via)
+                .await
+                .map_err(|error| format!("{error:#}"))?;
             let nodes = compared["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
             let own = nodes.iter().find(|node| node["id"] == self.id);
             let own = own.ok_or_else(|| compared.to_string())?;
@@ -279,7 +283,7 @@ impl Victim {
     async fn replace(&mut self) {
         let new = self.cluster.ids().into_iter().max().unwrap() + 1;
         self.chat.history.fault("replace", Some(self.id));
-        let newcomer = Newcomer::new(new).at_addresses_of(self.id);
+        let newcomer = NewNode::new(new).at_addresses_of(self.id);
         self.cluster.replace(self.id, &newcomer).await.unwrap();
         self.id = new;
         self.replaced = true;
@@ -294,7 +298,7 @@ impl Victim {
         self.cluster.restart(self.id).unwrap();
         self.cluster.wait_all_ready().await.unwrap();
         self.load.stop().await.unwrap();
-        let verdict = self.chat.judge().await.unwrap();
+        let verdict = self.chat.drain_and_check().await.unwrap();
         assert!(verdict.acknowledged >= 250, "too little happened: {verdict}");
     }
 }

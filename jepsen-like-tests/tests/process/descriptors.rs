@@ -43,6 +43,6 @@ async fn more_readers_than_descriptors_leave_the_leader_working() {
     cluster.restart(follower).unwrap();
     cluster.wait_ready(&[follower]).await.unwrap();
     fill(&cluster, follower, "busy", 4 << 20, 1).await.unwrap();
-    assert!(node.process().runs());
+    assert!(node.process().is_running());
     assert!(!node.process().log_since(0).contains("Too many open files"));
 }

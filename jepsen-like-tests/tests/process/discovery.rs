@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use futures::future::{join_all, try_join_all};
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
-use quorate_torture::wait::{Patience, eventually};
+use quorate_torture::http::{Call, Response};
+use quorate_torture::wait::{Deadline, eventually};
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const SERVICE: &str = "/v1/services/orders";
 const LIVING_TTL: Duration = Duration::from_secs(2);
@@ -72,7 +72,7 @@ impl DeadInstance {
     async fn after_last_heartbeat(cluster: &Cluster, node: u64, name: String) -> Result<Self> {
         let asked = Instant::now();
         let beat = async || cluster.expect(node, heartbeat(&name, DYING_TTL), 200).await;
-        let position = eventually("a heartbeat is taken", SOON, beat).await?.position()?;
+        let position = eventually("a heartbeat is taken", WAIT_LIMIT, beat).await?.position()?;
         Ok(Self {
             name,
             asked,
@@ -85,7 +85,7 @@ impl DeadInstance {
     /// plus one second after `since`.
     async fn wait_gone(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
         let wait_gone_from = async |node: u64| {
-            let (name, patience) = (&self.name, Patience::new("the dead instance expires", SOON));
+            let (name, patience) = (&self.name, Deadline::new("the dead instance expires", WAIT_LIMIT));
             loop {
                 let asked = since.elapsed();
                 let answer = cluster.expect(node, local(&self.position), 200).await?;
@@ -123,7 +123,7 @@ async fn live(cluster: &Cluster) -> Infallible {
 
 /// Polls all nodes forever, and fails if the live instance is missing or has changed. An instance that was removed and
 /// registered again between two polls has a different rev.
-async fn watch(cluster: &Cluster, registered: &Answer) -> Result<()> {
+async fn watch(cluster: &Cluster, registered: &Response) -> Result<()> {
     let (instance, position) = (registered.json()?, registered.position()?);
     loop {
         for node in cluster.ids() {
@@ -149,7 +149,7 @@ fn local(position: &str) -> Call {
     Call::get(format!("{SERVICE}?level=local")).min_position(position)
 }
 
-fn find(answer: &Answer, name: &str) -> Result<Option<Value>> {
+fn find(answer: &Response, name: &str) -> Result<Option<Value>> {
     let service = answer.json()?;
     let instances = service["instances"].as_array().context("a service without instances")?;
     Ok(instances.iter().find(|instance| instance["instance"] == name).cloned())

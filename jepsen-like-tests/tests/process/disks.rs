@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_torture::cluster::{Cluster, SmallDisks};
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::{Chat, fill, messages, page_of};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// The default low-water mark of 256 MiB, plus space for about 150 MiB of messages.
 const DISK_BYTES: u64 = 448 << 20;
@@ -21,7 +21,7 @@ const STAYS_FULL_FOR: Duration = Duration::from_secs(11);
 const ARGS: [&str; 2] = ["--log-bytes-max", "8388608"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
+async fn a_full_disk_refuses_writes_until_a_deletion_frees_space() {
     let disks = match SmallDisks::mount(3, DISK_BYTES) {
         Ok(disks) => disks,
         Err(why) => {
@@ -31,8 +31,8 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
     let options = Cluster::options().small_disks(disks).serve_args(&ARGS);
     let cluster = Arc::new(options.start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::everywhere(&chat, 1, 1);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 1, 1);
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     for room in ["hoard", "side"] {
         cluster.create_room(1, room).await.unwrap();
     }
@@ -52,7 +52,7 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
         cluster.expect(id, Call::get("/readyz"), 200).await.unwrap();
     }
     // Either the leader's own disk is low, or those of a majority are.
-    eventually("the metric shows low disks", SOON, async || {
+    eventually("the metric shows low disks", WAIT_LIMIT, async || {
         let leader = cluster.leader().await.map_err(|error| error.to_string())?;
         let mut low = Vec::new();
         for id in cluster.ids() {
@@ -75,7 +75,7 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
     cluster.restart(victim).unwrap();
     cluster.wait_all_ready().await.unwrap();
 
-    let deletion = Call::new(Method::DELETE, "/v1/rooms/hoard").timeout(SOON);
+    let deletion = Call::new(Method::DELETE, "/v1/rooms/hoard").timeout(WAIT_LIMIT);
     cluster.expect(victim, deletion, 204).await.unwrap();
     cluster.expect(1, Call::get("/v1/rooms/hoard"), 404).await.unwrap();
     eventually("writes come back by themselves", Duration::from_secs(40), async || {
@@ -89,15 +89,15 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
     .await
     .unwrap();
     fill(&cluster, 1, "side", 1 << 20, 8).await.unwrap();
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.refused > 0, "the load was never refused: {verdict}");
 }
 
 /// Writes to the room until writes stay refused, and returns the refusal. The first refusals are temporary, because the
 /// nodes free space by taking a snapshot and purging their logs.
-async fn fill_until_refused(cluster: &Cluster) -> Answer {
+async fn fill_until_refused(cluster: &Cluster) -> Response {
     let filler = "x".repeat(60 << 10);
     let batch: Vec<Value> = (0..16).map(|_| json!({ "text": filler })).collect();
     for turn in 0.. {

@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use quorate_torture::cli::{self, Output};
-use quorate_torture::cluster::{Cluster, NameServer, built_binary};
+use quorate_torture::cluster::{Cluster, NameServerState, built_binary};
 use quorate_torture::wait::eventually;
 use serde_json::Value;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const TOKEN: &str = "the-root-token-of-the-doctors-test";
 
@@ -30,14 +30,14 @@ fn wrapper(folder: &Path) -> std::path::PathBuf {
 async fn doctor(cluster: &Cluster, args: &[&str]) -> Output {
     let node = cluster.node(1).url();
     let args = [&["doctor", "--token", TOKEN, "--endpoints", &node], args].concat();
-    cli::run(cluster.bare_cli(&args), SOON).await.unwrap()
+    cli::run(cluster.bare_cli(&args), WAIT_LIMIT).await.unwrap()
 }
 
 /// Waits until the doctor reports exactly these findings, each given as `KIND` or `KIND NODE`. Ignores an unexpected
 /// `open_files` finding, because the machine's limit of open files may really be too low.
 async fn expect_findings(cluster: &Cluster, expected: &[&str]) {
     let expected: BTreeSet<String> = expected.iter().map(|finding| (*finding).to_owned()).collect();
-    eventually("the doctor finds what is wrong", SOON, async || {
+    eventually("the doctor finds what is wrong", WAIT_LIMIT, async || {
         let output = doctor(cluster, &["--output", "json"]).await;
         let answer: Value = serde_json::from_str(&output.stdout).map_err(|_| output.stderr.clone())?;
         let findings = answer["findings"].as_array().unwrap();
@@ -59,7 +59,7 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     let options = Cluster::options()
         .binary(&wrapper(folder.path()))
         .named_peers()
-        .levers();
+        .preload_fault_libraries();
     let cluster = options.env("QUORATE_ROOT_TOKEN", TOKEN).start().await.unwrap();
     expect_findings(&cluster, &[]).await;
     let limit = cluster.metric(1, "process_max_fds").await.unwrap();
@@ -69,7 +69,7 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     }
 
     cluster.transfer(1, Some(1)).await.unwrap();
-    cluster.terminate(3, SOON).await.unwrap();
+    cluster.terminate(3, WAIT_LIMIT).await.unwrap();
     let copy = cluster.copy_data(3).unwrap();
     expect_findings(&cluster, &["down 3"]).await;
 
@@ -101,13 +101,13 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     // This makes node 1 ask node 3 for what it has applied.
     cluster.membership(1).await.unwrap();
     cluster.kill(3).await.unwrap();
-    cluster.put_back(3, &copy).unwrap();
+    cluster.restore_data(3, &copy).unwrap();
     cluster.restart(3).unwrap();
     expected.retain(|finding| *finding == "clock 2");
     expected.push("refused 3");
     expect_findings(&cluster, &expected).await;
 
-    cluster.set_name_server(NameServer::Down).unwrap();
+    cluster.set_name_server(NameServerState::Down).unwrap();
     expected.extend(["names 1", "names 2"]);
     expect_findings(&cluster, &expected).await;
 }
@@ -119,7 +119,7 @@ async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
     let cluster = options.env("QUORATE_ROOT_TOKEN", TOKEN).start().await.unwrap();
     expect_findings(&cluster, &[]).await;
     let mistyped = cluster.cli(&["status", "--token", &TOKEN[1..]]);
-    let said = cli::run(mistyped, SOON).await.unwrap().stderr;
+    let said = cli::run(mistyped, WAIT_LIMIT).await.unwrap().stderr;
     assert!(
         said.contains("cut off or mistyped") && !said.contains("header"),
         "{said}"
@@ -129,12 +129,12 @@ async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
     let certs = cluster.folder().join("certs");
     let cert = async |words: &[&str]| {
         let command = cluster.bare_cli(&[&["cert", "--dir", certs.to_str().unwrap()], words].concat());
-        let done = cli::run(command, SOON).await.unwrap();
+        let done = cli::run(command, WAIT_LIMIT).await.unwrap();
         assert_eq!(done.code, Some(0), "{done:?}");
     };
     cert(&["--renew", "2=elsewhere.example"]).await;
     expect_findings(&cluster, &["certificate 2"]).await;
-    eventually("node 2 says why", SOON, async || {
+    eventually("node 2 says why", WAIT_LIMIT, async || {
         let log = cluster.node(2).process().log_since(0);
         log.contains("wrong host").then_some(()).ok_or(log)
     })
@@ -142,7 +142,7 @@ async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
     .unwrap();
 
     std::fs::write(folder.path().join("3"), "set -- \"$@\" --tls-optional").unwrap();
-    cluster.terminate(3, SOON).await.unwrap();
+    cluster.terminate(3, WAIT_LIMIT).await.unwrap();
     cluster.restart(3).unwrap();
     expect_findings(&cluster, &["certificate 2", "setting"]).await;
 
@@ -153,5 +153,5 @@ async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
     let before = digest().await;
     cert(&["--add-authority"]).await;
     let has_changed = async || (digest().await != before).then_some(()).ok_or("it is the same");
-    eventually("the digest changes", SOON, has_changed).await.unwrap();
+    eventually("the digest changes", WAIT_LIMIT, has_changed).await.unwrap();
 }

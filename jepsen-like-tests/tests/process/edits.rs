@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::stream::{Event, Stream};
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const STREAM: &str = "/v1/rooms/hall/stream";
 /// The writer edits these messages in turn, and occasionally redacts one from `REDACTED_FROM` on.
@@ -34,9 +34,9 @@ fn edit(seq: u64, text: &str, key: &str) -> Call {
 
 /// Sends the call to each node in turn until it gets `status`. The call needs an idempotency key to be applied only
 /// once.
-pub(crate) async fn until_done(cluster: &Cluster, call: &Call, status: u16) -> Answer {
+pub(crate) async fn send_until_status(cluster: &Cluster, call: &Call, status: u16) -> Response {
     let (nodes, turn) = (cluster.ids(), AtomicUsize::new(0));
-    eventually("the change is acknowledged", SOON, async || {
+    eventually("the change is acknowledged", WAIT_LIMIT, async || {
         let node = nodes[turn.fetch_add(1, Ordering::Relaxed) % nodes.len()];
         match cluster.send(node, call.clone()).await {
             Ok(answer) if answer.status == status => Ok(answer),
@@ -58,7 +58,7 @@ struct Changes {
 }
 
 impl Changes {
-    fn edited(&mut self, seq: u64, text: &str, answer: &Answer) {
+    fn edited(&mut self, seq: u64, text: &str, answer: &Response) {
         let edited = answer.json().unwrap();
         assert_eq!(edited["text"], text, "{answer}");
         let rev = edited["rev"].as_u64().unwrap();
@@ -77,13 +77,13 @@ async fn write(cluster: &Cluster, mut written: Changes, stop: &AtomicBool, done:
         }
         if n % 25 == 24 && redacted <= MESSAGES {
             let call = Call::new(Method::DELETE, message(redacted)).key(&format!("redact-{redacted}"));
-            until_done(cluster, &call, 204).await;
+            send_until_status(cluster, &call, 204).await;
             written.changes.push(("redact", redacted, None));
             redacted += 1;
         } else {
             let seqs: Vec<u64> = (1..REDACTED_FROM).chain(redacted..=MESSAGES).collect();
             let (seq, text) = (seqs[n as usize % seqs.len()], format!("edit {n}"));
-            let answer = until_done(cluster, &edit(seq, &text, &format!("edit-{n}")), 200).await;
+            let answer = send_until_status(cluster, &edit(seq, &text, &format!("edit-{n}")), 200).await;
             written.edited(seq, &text, &answer);
         }
         done.fetch_add(1, Ordering::Relaxed);
@@ -111,7 +111,7 @@ impl Reader {
         };
         let mut wanted = count;
         while wanted > 0 {
-            let Ok(Some(event)) = stream.next(SOON).await else {
+            let Ok(Some(event)) = stream.next(WAIT_LIMIT).await else {
                 return;
             };
             self.last_id.clone_from(&event.id);
@@ -134,7 +134,7 @@ async fn a_stream_delivers_each_edit_once_while_the_leader_dies() {
         cluster.expect(1, call, 201).await.unwrap();
     }
     let keyed = edit(KEYED, "edited under a key", "keyed");
-    let answered = until_done(&cluster, &keyed, 200).await;
+    let answered = send_until_status(&cluster, &keyed, 200).await;
     let mut written = Changes::default();
     written.edited(KEYED, "edited under a key", &answered);
 
@@ -163,7 +163,7 @@ async fn a_stream_delivers_each_edit_once_while_the_leader_dies() {
             assert_eq!(again.header("ETag"), answered.header("ETag"), "node {node}");
         }
         let before = done.load(Ordering::Relaxed);
-        eventually("edits go on without the old leader", SOON, async || {
+        eventually("edits go on without the old leader", WAIT_LIMIT, async || {
             match done.load(Ordering::Relaxed) - before {
                 100.. => Ok(()),
                 done => Err(format!("{done} of 100")),

@@ -2,7 +2,7 @@
 //! position.
 
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::workload::{messages, page_of};
 use reqwest::Method;
 use serde_json::json;
@@ -123,7 +123,7 @@ async fn every_kind_of_response_carries_the_headers() {
 }
 
 #[track_caller]
-fn assert_common_headers(answer: &Answer, node: u64, leader: u64) {
+fn assert_common_headers(answer: &Response, node: u64, leader: u64) {
     assert_eq!(
         answer.header("X-Quorate-Node"),
         Some(node.to_string().as_str()),

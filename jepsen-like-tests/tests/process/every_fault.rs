@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 
 use quorate_torture::cluster::{Cluster, isolation};
 use quorate_torture::load::Load;
-use quorate_torture::nemesis::{self, Begun, Fault};
-use quorate_torture::wait::Patience;
+use quorate_torture::nemesis::{self, ActiveFault, Fault};
+use quorate_torture::wait::Deadline;
 use quorate_torture::workload::Chat;
 use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// The maximum duration of a fault when faults run one after the other.
 const LASTS_MAX: Duration = Duration::from_millis(1500);
@@ -98,7 +98,7 @@ async fn one_after_the_other(cluster: Arc<Cluster>) {
     let nodes = cluster.ids().len();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     for fault in permitted(&cluster) {
-        let patience = Patience::new(fault.kind(), POSSIBLE_WITHIN);
+        let patience = Deadline::new(fault.kind(), POSSIBLE_WITHIN);
         let begun = loop {
             match fault.begin(&cluster, &mut rng).await {
                 Ok(Some(begun)) => break begun,
@@ -107,11 +107,11 @@ async fn one_after_the_other(cluster: Arc<Cluster>) {
             }
         };
         note(&chat, fault.as_ref(), &begun);
-        tokio::time::sleep(begun.lasts.min(LASTS_MAX)).await;
+        tokio::time::sleep(begun.duration.min(LASTS_MAX)).await;
         let healed = begun.heal.await;
         healed.unwrap_or_else(|error| panic!("{}: {error:#}", fault.kind()));
         chat.history.fault(&format!("{} healed", fault.kind()), None);
-        chat.wait_acknowledged(5, SOON).await.unwrap();
+        chat.wait_acknowledged(5, WAIT_LIMIT).await.unwrap();
     }
     end(&cluster, &chat, load, nodes, 250).await;
 }
@@ -121,7 +121,7 @@ async fn overlapping(cluster: Arc<Cluster>) {
     let nodes = cluster.ids().len();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     let all = permitted(&cluster);
-    let patience = Patience::new("faults overlap", OVERLAPPING_WITHIN);
+    let patience = Deadline::new("faults overlap", OVERLAPPING_WITHIN);
     let mut on = tokio::task::JoinSet::new();
     let mut made = 0;
     while made < OVERLAPPING {
@@ -138,7 +138,7 @@ async fn overlapping(cluster: Arc<Cluster>) {
         made += 1;
         note(&chat, fault.as_ref(), &begun);
         on.spawn(async move {
-            tokio::time::sleep(begun.lasts).await;
+            tokio::time::sleep(begun.duration).await;
             begun.heal.await
         });
     }
@@ -151,13 +151,13 @@ async fn overlapping(cluster: Arc<Cluster>) {
 async fn begin(cluster: &Arc<Cluster>) -> (Arc<Chat>, Load) {
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let chat = Chat::begin(cluster.clone(), &["hall", "side"]).await.unwrap();
-    let load = Load::everywhere(&chat, 4, 1);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 4, 1);
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     (chat, load)
 }
 
-fn note(chat: &Chat, fault: &dyn Fault, begun: &Begun) {
-    println!("{}: {} (for {:?})", fault.kind(), begun.what, begun.lasts);
+fn note(chat: &Chat, fault: &dyn Fault, begun: &ActiveFault) {
+    println!("{}: {} (for {:?})", fault.kind(), begun.what, begun.duration);
     chat.history.fault(
         &format!("{}: {}", fault.kind(), begun.what),
         begun.nodes.first().copied(),
@@ -168,11 +168,16 @@ async fn end(cluster: &Arc<Cluster>, chat: &Arc<Chat>, load: Load, nodes: usize,
     let healing = Instant::now();
     nemesis::heal_all(cluster).await.unwrap();
     println!("everything healed in {:?}", healing.elapsed());
-    assert_eq!(cluster.ids().len(), nodes, "the number of nodes has changed: {:?}", cluster.ids());
-    chat.wait_acknowledged(20, SOON).await.unwrap();
+    assert_eq!(
+        cluster.ids().len(),
+        nodes,
+        "the number of nodes has changed: {:?}",
+        cluster.ids()
+    );
+    chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
-    let ends = nemesis::unexpected_ends(cluster);
+    let ends = nemesis::unexpected_exits(cluster);
     assert!(ends.is_empty(), "{}", ends.join("\n"));
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= least, "too little happened: {verdict}");
 }

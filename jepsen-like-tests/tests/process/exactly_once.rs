@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// The number of writes, unless `QUORATE_TEST_WRITES` overrides it.
 const WRITES: u64 = 2000;
@@ -51,7 +51,9 @@ async fn copies_of_a_write_are_applied_once() {
             done if done >= upto => Ok(()),
             done => Err(format!("{done} of {upto} writes")),
         };
-        eventually("the writes progress", COPY_WITHIN * 4, reached).await.unwrap();
+        eventually("the writes progress", COPY_WITHIN * 4, reached)
+            .await
+            .unwrap();
         let leader = cluster.leader().await.unwrap();
         cluster.kill(leader).await.unwrap();
         cluster.leader_after(leader).await.unwrap();
@@ -80,7 +82,9 @@ async fn copies_of_a_write_are_applied_once() {
             _ => Err(answer.to_string()),
         }
     };
-    let verified = eventually("the states are compared", SOON, verified).await.unwrap();
+    let verified = eventually("the states are compared", WAIT_LIMIT, verified)
+        .await
+        .unwrap();
     let nodes = verified.json().unwrap()["nodes"].as_array().unwrap().clone();
     assert_eq!(nodes.len(), 5);
     for node in nodes {
@@ -97,7 +101,7 @@ async fn revision(cluster: &Cluster) -> Result<u64> {
         let revision = position.split('.').nth(2).context("a position names a revision")?;
         Ok(revision.parse()?)
     };
-    eventually("the revision is read", SOON, read).await
+    eventually("the revision is read", WAIT_LIMIT, read).await
 }
 
 #[derive(Debug, Default)]
@@ -241,7 +245,7 @@ impl Client {
             self.tally.unknown += unknown;
             answers.push(answer);
         }
-        let shown: Vec<String> = answers.iter().map(Answer::to_string).collect();
+        let shown: Vec<String> = answers.iter().map(Response::to_string).collect();
         let mut bodies = Vec::new();
         let mut fresh = 0;
         for answer in &answers {
@@ -276,7 +280,7 @@ impl Client {
 }
 
 /// Retries one copy at each node in turn until its outcome is known. Returns the response and the number of retries.
-async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Answer, u64)> {
+async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Response, u64)> {
     let until = Instant::now() + COPY_WITHIN;
     let mut unknown = 0;
     loop {
@@ -294,7 +298,7 @@ async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Answer, u6
 
 /// Returns the response body without the fields that may differ between copies, such as the request id and the time
 /// left.
-fn comparable(answer: &Answer) -> Result<Value> {
+fn comparable(answer: &Response) -> Result<Value> {
     if answer.body.is_empty() {
         return Ok(Value::Null);
     }

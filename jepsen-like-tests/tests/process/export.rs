@@ -11,7 +11,7 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 use crate::sample_logs::logs;
 
 /// The time limit for one export or import, including a failover.
@@ -76,7 +76,7 @@ async fn an_export_is_read_back_to_the_same_messages() {
     let args = ["import", "jsonl", text(&first), "--room", "copy", "--batch-lines", "20"];
     let import = cluster.cli(&args).spawn().unwrap();
     let witness = cluster.others(leader)[0];
-    eventually("messages arrive", SOON, async || {
+    eventually("messages arrive", WAIT_LIMIT, async || {
         let room = cluster.send(witness, Call::get("/v1/rooms/copy?level=local")).await;
         let last_seq = room.ok().and_then(|room| room.json().ok()?["last_seq"].as_u64());
         if last_seq.is_some_and(|seq| seq > 0) {

@@ -10,7 +10,7 @@ use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::Chat;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const RESETS: u32 = 200;
 /// The time between two resets, long enough for the nodes to reconnect.
@@ -54,7 +54,7 @@ async fn term(cluster: &Cluster, node: u64) -> u64 {
 async fn catches_up(cluster: &Cluster, node: u64) {
     let leader = cluster.leader().await.unwrap();
     let goal = cluster.metric(leader, "quorate_raft_last_log_index").await.unwrap();
-    eventually("the node catches up", SOON, async || {
+    eventually("the node catches up", WAIT_LIMIT, async || {
         let applied = cluster.metric(node, "quorate_raft_applied_index").await;
         match applied.map_err(|error| error.to_string())? {
             applied if applied >= goal => Ok(()),
@@ -77,9 +77,9 @@ async fn a_killed_leader_is_replaced_without_a_time_out_over_tls() {
 
 async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
     let chat = Chat::begin(cluster.clone(), &["hall", "den"]).await.unwrap();
-    let load = Load::everywhere(&chat, 6, 2);
+    let load = Load::on_all_nodes(&chat, 6, 2);
     for round in 0..3 {
-        chat.wait_acknowledged(100, SOON).await.unwrap();
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
         let old = cluster.leader().await.unwrap();
         let others = cluster.others(old);
         let before = (term(&cluster, old).await, won(&cluster, &others, "failover").await);
@@ -90,7 +90,7 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
             cluster.restart(old).unwrap();
         }
         let new = cluster.leader_after(old).await.unwrap();
-        chat.wait_acknowledged(100, SOON).await.unwrap();
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
         assert_eq!(
             won(&cluster, &others, "failover").await,
             before.1 + 1.0,
@@ -104,7 +104,7 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
         catches_up(&cluster, old).await;
     }
     load.stop().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 600, "too little happened: {verdict}");
 }
 
@@ -112,31 +112,31 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
 async fn a_terminated_leader_hands_over_without_a_failover() {
     let cluster = start_with_long_timeouts(false).await;
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::everywhere(&chat, 4, 1);
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 4, 1);
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     let old = cluster.leader().await.unwrap();
     let others = cluster.others(old);
     let term_before = term(&cluster, old).await;
     chat.history.fault("term", Some(old));
-    let status = cluster.terminate(old, SOON).await.unwrap();
+    let status = cluster.terminate(old, WAIT_LIMIT).await.unwrap();
     assert!(status.success(), "{status}");
     let new = cluster.leader_after(old).await.unwrap();
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     assert_eq!(won(&cluster, &others, "transfer").await, 1.0);
     assert_eq!(won(&cluster, &others, "failover").await, 0.0);
     assert_eq!(term(&cluster, new).await, term_before + 1);
     cluster.restart(old).unwrap();
     cluster.wait_all_ready().await.unwrap();
     load.stop().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resets_of_the_leaders_connections_elect_nobody() {
     let cluster = start_with_long_timeouts(true).await;
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::everywhere(&chat, 4, 1);
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 4, 1);
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let term_before = term(&cluster, leader).await;
     chat.history.fault("reset", Some(leader));
@@ -147,7 +147,7 @@ async fn resets_of_the_leaders_connections_elect_nobody() {
         }
         tokio::time::sleep(RESET_EVERY).await;
     }
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     assert_eq!(cluster.leader().await.unwrap(), leader);
     for node in cluster.ids() {
         assert_eq!(term(&cluster, node).await, term_before, "node {node}");
@@ -157,7 +157,7 @@ async fn resets_of_the_leaders_connections_elect_nobody() {
         }
     }
     load.stop().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 }
 
 /// A paused leader's sockets stay open and its kernel accepts new connections, so only a time-out can detect it.

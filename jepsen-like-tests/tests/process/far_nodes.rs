@@ -9,7 +9,7 @@ use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::Chat;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const ROUND_TRIP: Duration = Duration::from_millis(60);
 /// How long the idle cluster is observed. Unsuitable timers would cause several elections in this time. The test
@@ -31,10 +31,10 @@ async fn with_timers_that_fit_the_leader_stays() {
     let quiet = term(&cluster).await;
     assert!(quiet <= before + 1, "from term {before} to {quiet} while idle");
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::everywhere(&chat, 4, 2);
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 4, 2);
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
     let busy = term(&cluster).await;
     assert!(busy <= before + 1, "from term {before} to {busy} under load");
 }
@@ -43,7 +43,7 @@ async fn with_timers_that_fit_the_leader_stays() {
 async fn a_node_recommends_timers_for_a_long_round_trip() {
     let cluster = Cluster::options().breakable_links().start().await.unwrap();
     cluster.network().set_round_trip(ROUND_TRIP);
-    eventually("a node warns", SOON, async || {
+    eventually("a node warns", WAIT_LIMIT, async || {
         let logs = cluster
             .ids()
             .into_iter()

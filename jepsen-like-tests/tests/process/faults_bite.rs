@@ -3,20 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_torture::cluster::{Cluster, Syncs, Weather, isolation};
+use quorate_torture::cluster::{Cluster, Impairment, SyncCall, isolation};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
-use quorate_torture::wait::{Patience, eventually};
+use quorate_torture::wait::{Deadline, eventually};
 use quorate_torture::workload::{Chat, messages};
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// A node that has not responded within this time counts as unreachable. A response normally takes milliseconds.
 const SILENT: Duration = Duration::from_millis(1500);
 
 #[test]
-fn nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room() {
+fn isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space() {
     let name = "faults_bite::nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room";
     let Some(isolation) = isolation::inside_test(name) else {
         return;
@@ -26,8 +26,8 @@ fn nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room() {
         let options = Cluster::options().nodes(3).for_faults(Some(isolation));
         let cluster = Arc::new(options.start().await.unwrap());
         let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-        let load = Load::everywhere(&chat, 2, 1);
-        chat.wait_acknowledged(50, SOON).await.unwrap();
+        let load = Load::on_all_nodes(&chat, 2, 1);
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
 
         clients_do_not_reach_a_node_that_is_cut_off_from_them(&cluster).await;
         a_slow_network_is_slow(&cluster).await;
@@ -35,11 +35,11 @@ fn nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room() {
         a_leader_whose_disk_hangs_hands_over(&cluster).await;
         a_node_whose_disk_fails_exits(&cluster).await;
         a_full_disk_refuses_writes(&cluster).await;
-        chat.wait_acknowledged(20, SOON).await.unwrap();
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
         a_power_loss_on_all_nodes_loses_nothing(&cluster, &chat).await;
 
         load.stop().await.unwrap();
-        chat.judge().await.unwrap();
+        chat.drain_and_check().await.unwrap();
     });
 }
 
@@ -49,8 +49,8 @@ async fn clients_do_not_reach_a_node_that_is_cut_off_from_them(cluster: &Cluster
     assert!(!answers(cluster, leader).await);
     // Its peers can still reach it.
     assert!(leads_for_others(cluster, leader).await);
-    cluster.mend_clients(leader).unwrap();
-    eventually("it answers again", SOON, async || {
+    cluster.reconnect_clients(leader).unwrap();
+    eventually("it answers again", WAIT_LIMIT, async || {
         match answers(cluster, leader).await {
             true => Ok(()),
             false => Err("silence"),
@@ -75,16 +75,16 @@ async fn a_slow_network_is_slow(cluster: &Cluster) {
     let leader = cluster.leader().await.unwrap();
     let delay = Duration::from_millis(60);
     for other in cluster.others(leader) {
-        let weather = Weather {
+        let weather = Impairment {
             delay: delay..delay,
-            ..Weather::default()
+            ..Impairment::default()
         };
-        cluster.network().set_weather(leader, other, weather);
+        cluster.network().set_link_quality(leader, other, weather);
     }
     // A commit needs a follower to receive the entry, so it takes at least the delay.
     let room = cluster.create_room(leader, "slow").await.unwrap();
     assert!(room.took >= delay, "{room}");
-    cluster.network().clear_up();
+    cluster.network().reset_link_quality();
 }
 
 async fn a_leader_cut_off_from_its_peers_is_deposed(cluster: &Cluster) {
@@ -96,7 +96,7 @@ async fn a_leader_cut_off_from_its_peers_is_deposed(cluster: &Cluster) {
     let new = cluster.leader_after(leader).await.unwrap();
     assert_ne!(new, leader);
     for other in &others {
-        cluster.mend_link(leader, *other).unwrap();
+        cluster.repair_link(leader, *other).unwrap();
     }
     cluster.wait_all_ready().await.unwrap();
 }
@@ -113,12 +113,12 @@ async fn a_node_whose_disk_fails_exits(cluster: &Cluster) {
     for how in ["sync", "all"] {
         let victim = cluster.leader().await.unwrap();
         match how {
-            "sync" if cluster.has_failing_syncs().is_ok() => cluster.fail_syncs(victim, Syncs::Fdatasync).unwrap(),
+            "sync" if cluster.has_failing_syncs().is_ok() => cluster.fail_syncs(victim, SyncCall::Fdatasync).unwrap(),
             "sync" => continue,
             _ => cluster.break_disk(victim).unwrap(),
         }
         let node = cluster.node(victim);
-        let status = node.process().wait_end(SOON).await.unwrap();
+        let status = node.process().wait_exit(WAIT_LIMIT).await.unwrap();
         assert!(!status.success(), "{how}: {status}");
         let log = node.process().log_tail(4 << 10);
         assert!(log.contains("rror"), "{how}: {log}");
@@ -132,7 +132,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
     let leader = cluster.leader().await.unwrap();
     cluster.fill_disk(leader, 64 << 20).unwrap();
     let write = || Call::post(messages("hall"), &json!({ "text": "no room" }));
-    let patience = Patience::new("writes are refused", SOON);
+    let patience = Deadline::new("writes are refused", WAIT_LIMIT);
     // Wait for the metric before writing, because the room's checker does not expect this message.
     while !cluster
         .metric(leader, "quorate_disk_low")
@@ -147,7 +147,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
         (507, "disk_full"),
         "{refused}"
     );
-    cluster.make_room(leader).unwrap();
+    cluster.free_disk_space(leader).unwrap();
     while !cluster
         .metric(leader, "quorate_disk_low")
         .await
@@ -161,10 +161,10 @@ async fn a_power_loss_on_all_nodes_loses_nothing(cluster: &Arc<Cluster>, chat: &
     for _ in 0..3 {
         let ids = cluster.ids();
         cluster.cut_power(&ids).await.unwrap();
-        assert!(ids.iter().all(|id| !cluster.node(*id).process().runs()));
+        assert!(ids.iter().all(|id| !cluster.node(*id).process().is_running()));
         cluster.start_all().unwrap();
         cluster.wait_all_ready().await.unwrap();
-        chat.wait_acknowledged(20, SOON).await.unwrap();
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
     }
 }
 
@@ -186,7 +186,7 @@ async fn a_clock_that_jumps_is_seen_by_the_node_and_expires_nothing() {
     for id in cluster.ids() {
         cluster.set_clock(id, 26 * 3600).unwrap();
     }
-    eventually("the leader knows the other clocks", SOON, async || {
+    eventually("the leader knows the other clocks", WAIT_LIMIT, async || {
         // This request makes the node poll its peers.
         cluster.membership(leader).await?;
         let sent = cluster.wait_writable(leader, "before").await;

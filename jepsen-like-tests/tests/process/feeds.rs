@@ -12,7 +12,7 @@ use quorate_torture::stream::Stream;
 use quorate_torture::workload::{Chat, whole_room};
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const ROOMS: [&str; 2] = ["hall", "yard"];
 
@@ -36,7 +36,7 @@ impl Reader {
         };
         let mut wanted = count;
         while wanted > 0 {
-            let Some(event) = stream.next(SOON).await? else {
+            let Some(event) = stream.next(WAIT_LIMIT).await? else {
                 return Ok(());
             };
             if event.name == "message" {
@@ -97,11 +97,11 @@ async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
         }
     }
     let killed = killed.unwrap();
-    chat.wait_acknowledged(20, SOON).await.unwrap();
+    chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
     cluster.restart(killed).unwrap();
     cluster.wait_all_ready().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 
     // Read the remaining messages from the restarted node.
     let now = cluster.expect(killed, Call::get("/v1/rooms"), 200).await.unwrap();

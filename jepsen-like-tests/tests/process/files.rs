@@ -5,15 +5,15 @@ use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
-use quorate_torture::cluster::{Cluster, Newcomer};
+use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::uploads::{self, download, is_stored};
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
-use crate::backup::{beginnings, flip_a_bit, quorate, text};
-use crate::{CLUSTER_VERSION, SOON};
+use crate::backup::{flip_a_bit, new_cluster_folder, path_str, quorate};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 struct File {
     id: String,
@@ -24,7 +24,7 @@ impl File {
     async fn upload(cluster: &Cluster, node: u64, name: &str, length: usize) -> Self {
         let bytes = uploads::bytes(name, length);
         let call = uploads::upload(&bytes).at(format!("/v1/files?name={name}"));
-        let answer = cluster.expect(node, call.timeout(SOON), 201).await.unwrap();
+        let answer = cluster.expect(node, call.timeout(WAIT_LIMIT), 201).await.unwrap();
         let id = answer.json().unwrap()["id"].as_str().unwrap().to_owned();
         Self { id, bytes }
     }
@@ -44,7 +44,9 @@ impl File {
             holders if holders == cluster.ids() => Ok(()),
             holders => Err(format!("only {holders:?}")),
         };
-        eventually("all nodes have the file", SOON, everywhere).await.unwrap();
+        eventually("all nodes have the file", WAIT_LIMIT, everywhere)
+            .await
+            .unwrap();
     }
 
     async fn assert_served(&self, cluster: &Cluster) {
@@ -87,7 +89,7 @@ async fn wait_missing(cluster: &Cluster, node: u64, files: f64) {
         Ok(missing) if missing == files => Ok(()),
         other => Err(format!("{other:?}")),
     };
-    eventually("the node counts its missing files", SOON, counted)
+    eventually("the node counts its missing files", WAIT_LIMIT, counted)
         .await
         .unwrap();
 }
@@ -107,7 +109,7 @@ async fn an_upload_needs_a_majority_and_a_removal_must_leave_one() {
     let range = download(&file.id).header("Range", "bytes=262000-524288");
     assert!(cluster.expect(3, range, 206).await.unwrap().body == bytes[262_000..=524_288]);
     wait_missing(&cluster, 3, 1.0).await;
-    let refused = cluster.ask_remove(1, 2).await.unwrap();
+    let refused = cluster.request_removal(1, 2).await.unwrap();
     assert!(
         refused.status == 409 && refused.to_string().contains("copying files"),
         "{refused}"
@@ -153,7 +155,7 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
     for (old, new) in [(1, 4), (2, 5), (3, 6)] {
         cluster.kill(old).await.unwrap();
         cluster.leader_among(&cluster.others(old)).await.unwrap();
-        cluster.replace(old, &Newcomer::new(new)).await.unwrap();
+        cluster.replace(old, &NewNode::new(new)).await.unwrap();
         let node = cluster.node(new);
         assert!(files.iter().rev().all(|file| is_stored(node.data(), &file.bytes)));
     }
@@ -175,8 +177,8 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
     lost.lose(&old).await;
 
     let place = old.folder().join("backups");
-    quorate(&old, &["backup", "create", text(&place)], 0).await;
-    let verified = quorate(&old, &["backup", "verify", text(&place)], 0).await;
+    quorate(&old, &["backup", "create", path_str(&place)], 0).await;
+    let verified = quorate(&old, &["backup", "verify", path_str(&place)], 0).await;
     assert!(verified.stdout.contains("1 of 3 files were lost"), "{verified:?}");
     let backup = fs::read_dir(&place).unwrap().next().unwrap().unwrap().path();
     let last_piece = fs::read_dir(backup)
@@ -185,12 +187,17 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
         .max()
         .unwrap();
     flip_a_bit(&last_piece);
-    quorate(&old, &["backup", "verify", text(&place)], 1).await;
+    quorate(&old, &["backup", "verify", path_str(&place)], 1).await;
     flip_a_bit(&last_piece);
 
-    let [restored, recovered] = ["restored", "recovered"].map(|name| beginnings(old.folder().join(name), 1, 3));
+    let [restored, recovered] = ["restored", "recovered"].map(|name| new_cluster_folder(old.folder().join(name), 1, 3));
     let into = restored.join("node-1");
-    quorate(&old, &["backup", "restore", text(&place), "--data-dir", text(&into)], 0).await;
+    quorate(
+        &old,
+        &["backup", "restore", path_str(&place), "--data-dir", path_str(&into)],
+        0,
+    )
+    .await;
     large.wait_everywhere(&old).await;
     small.wait_everywhere(&old).await;
     let left = old.node(old.leader().await.unwrap());
@@ -198,9 +205,9 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
     let into = recovered.join("node-1");
     let recover = [
         "recover",
-        text(left.data()),
+        path_str(left.data()),
         "--into",
-        text(&into),
+        path_str(&into),
         "--accept-data-loss",
     ];
     let said = quorate(&old, &recover, 0).await;
@@ -215,7 +222,7 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
 
     // One room, into a cluster that has never seen its files.
     let other = start().await;
-    quorate(&other, &["backup", "restore", text(&place), "--room", "tea"], 0).await;
+    quorate(&other, &["backup", "restore", path_str(&place), "--room", "tea"], 0).await;
     let page = other.expect(2, Call::get(messages("tea")), 200).await.unwrap();
     let page = page.json().unwrap();
     assert_eq!(page["messages"].as_array().unwrap().len(), 2, "{page}");

@@ -7,10 +7,10 @@ use futures::future::join_all;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{each_once, messages, whole_room};
+use quorate_torture::workload::{ensure_consecutive, messages, whole_room};
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// Enough commands to exceed the 64 MiB that the leader allows for queued and uncommitted ones.
 const COMMANDS: usize = 24;
@@ -28,7 +28,11 @@ const LONG_ELECTION_TIMEOUTS: [&str; 4] = [
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
-    let cluster = Cluster::options().serve_args(&LONG_ELECTION_TIMEOUTS).start().await.unwrap();
+    let cluster = Cluster::options()
+        .serve_args(&LONG_ELECTION_TIMEOUTS)
+        .start()
+        .await
+        .unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let text = "x".repeat(TEXT_BYTES);
@@ -69,7 +73,7 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
     for call in calls {
         let call = call.timeout(Duration::from_secs(20));
         let via = cluster.leader().await.unwrap();
-        eventually("the batch is taken", SOON, async || {
+        eventually("the batch is taken", WAIT_LIMIT, async || {
             // The queue may still be full of the earlier commands.
             match cluster.send(via, call.clone()).await {
                 Ok(answer) if answer.status == 201 => Ok(()),
@@ -83,7 +87,7 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
     let position = cluster.wait_writable(1, "hall").await.unwrap();
     let room = whole_room(&cluster, 1, "hall", &position).await.unwrap();
     let seqs: Vec<u64> = room.iter().map(|(seq, _)| *seq).collect();
-    each_once(&seqs, (COMMANDS * TEXTS + 1) as u64).unwrap();
+    ensure_consecutive(&seqs, (COMMANDS * TEXTS + 1) as u64).unwrap();
     cluster.wait_all_ready().await.unwrap();
     cluster.verify().await.unwrap();
 }

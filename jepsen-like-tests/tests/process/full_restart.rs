@@ -10,7 +10,7 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::{Chat, messages, page_of};
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_nodes_killed_under_load_lose_nothing_acknowledged() {
@@ -18,16 +18,16 @@ async fn all_nodes_killed_under_load_lose_nothing_acknowledged() {
     let chat = Chat::begin(cluster.clone(), &["harbour", "hall"]).await.unwrap();
     let load = Load::start(&chat, &cluster.ids(), 8, 2);
     for _ in 0..2 {
-        chat.wait_acknowledged(200, SOON).await.unwrap();
+        chat.wait_acknowledged(200, WAIT_LIMIT).await.unwrap();
         chat.history.fault("kill-all", None);
         cluster.kill_together(&cluster.ids()).await.unwrap();
         cluster.start_all().unwrap();
         cluster.wait_all_ready().await.unwrap();
         chat.history.fault("restarted", None);
     }
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(
         verdict.acknowledged >= 500 && verdict.reads >= 20,
         "too little happened: {verdict}"
@@ -77,13 +77,13 @@ async fn a_killed_node_never_shows_less_than_it_has_shown() {
             let call = Call::post(messages("hall"), &json!({ "text": "x" }));
             position = cluster.expect(3, call, 201).await.unwrap().position().unwrap();
         }
-        let all = local().min_position(&position).timeout(SOON);
+        let all = local().min_position(&position).timeout(WAIT_LIMIT);
         let shown = cluster.expect(3, all, 200).await.unwrap();
         assert_eq!(page_of(&shown).unwrap().1, round * SENDS);
         cluster.kill_together(&cluster.ids()).await.unwrap();
 
         cluster.restart(3).unwrap();
-        let alone = eventually("the node answers", SOON, async || {
+        let alone = eventually("the node answers", WAIT_LIMIT, async || {
             cluster.send(3, local()).await.map_err(|error| error.to_string())
         });
         let alone = alone.await.unwrap();

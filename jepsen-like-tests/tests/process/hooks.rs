@@ -17,7 +17,7 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const ROOMS: [&str; 3] = ["tea", "coffee", "water"];
 const HOOK: &str = "/v1/hooks/crm";
@@ -105,7 +105,9 @@ async fn wait_for(state: &Mutex<ReceiverState>, seq: u64, is_accepted: bool) {
             false => Err(format!("no {seq} in {seen:?}")),
         }
     };
-    eventually("the receiver gets the requests", SOON, came).await.unwrap();
+    eventually("the receiver gets the requests", WAIT_LIMIT, came)
+        .await
+        .unwrap();
 }
 
 /// Waits until the store has recorded all deliveries as done.
@@ -115,7 +117,7 @@ async fn wait_idle(cluster: &Cluster, node: u64) {
         anyhow::ensure!(hook["pending"] == 0 && hook["dead"] == 0, "{hook}");
         Ok(())
     };
-    eventually("nothing is pending", SOON, is_idle).await.unwrap();
+    eventually("nothing is pending", WAIT_LIMIT, is_idle).await.unwrap();
 }
 
 fn message(request: &Request<Bytes>) -> (String, u64) {

@@ -6,18 +6,18 @@ mod bodies;
 use std::time::Duration;
 
 use quorate_torture::cluster::{Cluster, Options};
-use quorate_torture::hostile::{self, Crowd};
+use quorate_torture::hostile::{self, ClientCounts};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
-const CROWD: Crowd = Crowd {
+const CROWD: ClientCounts = ClientCounts {
     silent: 5000,
-    heads: 200,
-    bodies: 200,
+    slow_headers: 200,
+    slow_bodies: 200,
     floods: 4,
 };
 /// The node closes each connection after 10 s. The rest is time to open them all, which depends on the machine.
@@ -86,25 +86,32 @@ async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) 
     };
     println!("{served} messages sent and read; {cut:?}");
     assert!(served > 0 && cut.floods > 0, "{served} served, {cut:?}");
-    assert_eq!(cut.bodies, CROWD.bodies, "each slow body must get an error response");
+    assert_eq!(
+        cut.slow_bodies, CROWD.slow_bodies,
+        "each slow body must get an error response"
+    );
 
-    eventually("the connections are gone and their memory is back", SOON, async || {
-        let connections = cluster.metric(node, "quorate_http_connections").await;
-        let connections = connections.map_err(|error| error.to_string())?;
-        let kept = growth();
-        if connections < 10.0 && kept < kept_bytes_max(taken) {
-            return Ok(kept);
-        }
-        Err(format!("{connections} connections, {kept} of {taken} bytes stay"))
-    })
+    eventually(
+        "the connections are gone and their memory is back",
+        WAIT_LIMIT,
+        async || {
+            let connections = cluster.metric(node, "quorate_http_connections").await;
+            let connections = connections.map_err(|error| error.to_string())?;
+            let kept = growth();
+            if connections < 10.0 && kept < kept_bytes_max(taken) {
+                return Ok(kept);
+            }
+            Err(format!("{connections} connections, {kept} of {taken} bytes stay"))
+        },
+    )
     .await
     .map(|kept| println!("{kept} of {taken} bytes stay"))
     .unwrap();
     // Up to nine connections may still have been open at the last check.
-    eventually("all connections without a request time out", SOON, async || {
+    eventually("all connections without a request time out", WAIT_LIMIT, async || {
         let sample = "quorate_http_connections_cut_total{reason=\"header_read_timeout\"}";
         let timed_out = cluster.metric(node, sample).await.map_err(|error| error.to_string())?;
-        match timed_out >= (CROWD.silent + CROWD.heads) as f64 {
+        match timed_out >= (CROWD.silent + CROWD.slow_headers) as f64 {
             true => Ok(()),
             false => Err(timed_out.to_string()),
         }

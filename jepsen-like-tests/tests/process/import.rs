@@ -15,7 +15,7 @@ use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 use crate::sample_logs::logs;
 
 /// The time limit for all imports together, including a failover.
@@ -47,7 +47,7 @@ async fn logs_imported_while_the_leader_dies_are_whole_on_every_node() {
     let leader = cluster.leader().await.unwrap();
     let witness = cluster.others(leader)[0];
     let imports: Vec<_> = logs.iter().map(|log| import(&cluster, log).spawn().unwrap()).collect();
-    eventually("lines arrive", SOON, async || {
+    eventually("lines arrive", WAIT_LIMIT, async || {
         let arrived = lines_in(&cluster, witness).await;
         if arrived > 0 { Ok(()) } else { Err("no line yet") }
     })

@@ -10,7 +10,7 @@ use std::time::Duration;
 use quorate_torture::cluster::{Cluster, isolation};
 use quorate_torture::wait::eventually;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const NAME: &str = "killed_run::a_run_that_is_killed_leaves_nothing_behind";
 /// The prefix of the line in which the run lists its loop devices and process ids.
@@ -78,7 +78,9 @@ async fn kill_a_run() {
         // Drain the output, because a skipped run continues to its end and would fail on a closed pipe.
         lines.for_each(drop);
     });
-    let told = told.recv_timeout(UP_WITHIN).expect("the run prints its first line in time");
+    let told = told
+        .recv_timeout(UP_WITHIN)
+        .expect("the run prints its first line in time");
     let Some(made) = told.as_deref().and_then(|told| told.strip_prefix(UP)) else {
         let status = run.0.wait().unwrap();
         assert!(status.success(), "the run failed: {status}");
@@ -90,7 +92,7 @@ async fn kill_a_run() {
     // Dropping the run sends SIGKILL.
     drop(run);
 
-    eventually("nothing is left", SOON, async || {
+    eventually("nothing is left", WAIT_LIMIT, async || {
         let left: Vec<&PathBuf> = left.iter().filter(|path| path.exists()).collect();
         match left.is_empty() {
             true => Ok(()),

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call};
-use quorate_torture::wait::Patience;
+use quorate_torture::http::{Call, Response};
+use quorate_torture::wait::Deadline;
 use quorate_torture::workload::{messages, whole_room};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const LOCK: &str = "/v1/locks/door";
 const WAITERS: usize = 200;
@@ -74,7 +74,7 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
             let begun = Instant::now();
             while read_lock(&cluster, leader).await["waiters"] != place + 1 {
                 assert!(
-                    begun.elapsed() < SOON,
+                    begun.elapsed() < WAIT_LIMIT,
                     "{place} does not wait: {:?}",
                     waiters.try_join_next()
                 );
@@ -85,13 +85,13 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
         .await
         .unwrap();
     let mut holds = Vec::new();
-    while let Some(hold) = tokio::time::timeout(SOON, waiters.join_next())
+    while let Some(hold) = tokio::time::timeout(WAIT_LIMIT, waiters.join_next())
         .await
         .expect("the queue moves")
     {
         holds.push(hold.unwrap().unwrap());
     }
-    assert!(!cluster.node(leader).process().runs());
+    assert!(!cluster.node(leader).process().is_running());
 
     holds.sort_by_key(|hold| hold.place);
     for (place, hold) in holds.iter().enumerate() {
@@ -152,7 +152,7 @@ fn release(token: u64) -> Call {
     Call::new(Method::DELETE, format!("{LOCK}?token={token}")).key(&format!("release-{token}"))
 }
 
-fn token_of(answer: &Answer) -> Result<u64> {
+fn token_of(answer: &Response) -> Result<u64> {
     answer.json()?["token"]
         .as_u64()
         .with_context(|| format!("no token: {answer}"))
@@ -168,8 +168,8 @@ async fn read_lock(cluster: &Cluster, node: u64) -> Value {
 }
 
 /// Retries a call while there is no leader. The call must have an idempotency key.
-async fn settle(cluster: &Cluster, node: u64, call: Call, status: u16) -> Result<Answer> {
-    let patience = Patience::new("the request is decided", SOON);
+async fn settle(cluster: &Cluster, node: u64, call: Call, status: u16) -> Result<Response> {
+    let patience = Deadline::new("the request is decided", WAIT_LIMIT);
     loop {
         let answer = cluster.send(node, call.clone()).await?;
         if !matches!(answer.status, 503 | 504) {

@@ -11,7 +11,7 @@ use quorate_torture::cli::{Output, finish};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::wait::eventually;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// The number of pairs of runners, unless `QUORATE_TEST_LOCK_RUNS` overrides it.
 const PAIRS: usize = 12;
@@ -134,7 +134,7 @@ impl Runner {
             ensure!(written, "{} was not made", beat.display());
             Ok(())
         };
-        eventually("the first command runs", SOON, running).await
+        eventually("the first command runs", WAIT_LIMIT, running).await
     }
 
     async fn finish(self) -> Result<Output> {

@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use futures::future::join_all;
-use quorate_torture::cluster::{Cluster, WrongClock};
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::cluster::{Cluster, SkewedClock};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const LOCK: &str = "/v1/locks/leader-of-the-band";
 const TTL: Duration = Duration::from_millis(1500);
@@ -35,9 +35,9 @@ struct Hold {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
     let mut options = Cluster::options().nodes(5);
-    let clock = WrongClock::off_by("+3600");
+    let clock = SkewedClock::off_by("+3600");
     match &clock {
-        Some(clock) => options = options.wrong_clock(2, clock.clone()),
+        Some(clock) => options = options.skewed_clock(2, clock.clone()),
         None => {
             println!("SKIPPED locks::wrong_clock: libfaketime is not installed (Debian: faketime)")
         }
@@ -62,16 +62,14 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
             held if held >= wanted => Ok(()),
             held => Err(format!("held {held} of {wanted} times")),
         };
-        eventually("the lock changes hands", WAIT, reached)
-            .await
-            .unwrap();
+        eventually("the lock changes hands", WAIT, reached).await.unwrap();
     };
     let faults = async {
         more_holds(4).await;
         // Let the node with the wrong clock lead for a while.
         let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": 2 }));
         let transferred = async || cluster.expect(1, transfer.clone(), 200).await;
-        eventually("node 2 leads", SOON, transferred).await.unwrap();
+        eventually("node 2 leads", WAIT_LIMIT, transferred).await.unwrap();
         more_holds(6).await;
         for _ in 0..3 {
             let leader = cluster.leader().await.unwrap();
@@ -182,7 +180,7 @@ impl Contender {
                 ensure!(late.code() == "lock_lost", "{late}");
                 Ok(Instant::now())
             };
-            let lost: Instant = eventually("the ttl is over", SOON, lost).await?;
+            let lost: Instant = eventually("the ttl is over", WAIT_LIMIT, lost).await?;
             ensure!(lost >= ends, "the lock expired before its ttl");
         } else {
             let released = Instant::now();
@@ -199,7 +197,7 @@ impl Contender {
         }))
     }
 
-    async fn guarded(&mut self, token: u64) -> Result<(Answer, Instant)> {
+    async fn guarded(&mut self, token: u64) -> Result<(Response, Instant)> {
         let call = Call::post(messages("stage"), &json!({ "text": token.to_string() }));
         let call = call.header("If-Lock", format!("leader-of-the-band;token={token}"));
         self.ask(call, ATTEMPT).await
@@ -207,13 +205,13 @@ impl Contender {
 
     /// Sends the call to each node in turn, with the same idempotency key, until the outcome is known. Returns the
     /// response and the earliest time at which the call can have been applied.
-    async fn ask(&mut self, call: Call, within: Duration) -> Result<(Answer, Instant)> {
+    async fn ask(&mut self, call: Call, within: Duration) -> Result<(Response, Instant)> {
         self.attempts += 1;
         let call = call
             .key(&format!("c{}-{}", self.number, self.attempts))
             .timeout(ATTEMPT);
         let first = Instant::now();
-        let until = first + within + SOON;
+        let until = first + within + WAIT_LIMIT;
         let mut node = self.number + self.attempts;
         loop {
             node += 1;
@@ -291,8 +289,14 @@ async fn waiters_are_served_in_order_after_a_failover() {
     for (place, waiter) in waiting.into_iter().enumerate() {
         let release = Call::new(Method::DELETE, format!("{LOCK}?token={token}")).key(&format!("release-{place}"));
         let released = async || cluster.expect(others[0], release.clone(), 204).await;
-        eventually("the lock is given back", SOON, released).await.unwrap();
-        let granted = tokio::time::timeout(SOON, waiter).await.unwrap().unwrap().unwrap();
+        eventually("the lock is given back", WAIT_LIMIT, released)
+            .await
+            .unwrap();
+        let granted = tokio::time::timeout(WAIT_LIMIT, waiter)
+            .await
+            .unwrap()
+            .unwrap()
+            .unwrap();
         let granted = granted.json().unwrap();
         assert_eq!(granted["owner"], json!(format!("waiter {place}")), "{granted}");
         let next = granted["token"].as_u64().unwrap();
@@ -336,7 +340,11 @@ async fn disconnected_waiters_are_dropped() {
     assert!(dead.await.unwrap().is_err());
     let release = Call::new(Method::DELETE, format!("{LOCK}?token={token}"));
     cluster.expect(leader, release, 204).await.unwrap();
-    let granted = tokio::time::timeout(SOON, living).await.unwrap().unwrap().unwrap();
+    let granted = tokio::time::timeout(WAIT_LIMIT, living)
+        .await
+        .unwrap()
+        .unwrap()
+        .unwrap();
     assert_eq!(
         granted.expect_status(200).unwrap().json().unwrap()["owner"],
         json!("living")
@@ -350,7 +358,9 @@ async fn wait_queue(cluster: &Cluster, node: u64, count: usize) {
         ensure!(shown["queue"].as_array().map(Vec::len) == Some(count), "{shown}");
         Ok(())
     };
-    eventually("the queue has the expected length", SOON, seen).await.unwrap();
+    eventually("the queue has the expected length", WAIT_LIMIT, seen)
+        .await
+        .unwrap();
 }
 
 /// A leader that is cut off cannot reach its peers, but that does not mean they are dead. It must not drop the waiters
@@ -389,14 +399,18 @@ async fn a_leader_that_was_cut_off_drops_no_waiters() {
         );
         Ok(())
     };
-    eventually("the old leader follows the new one", SOON, follows)
+    eventually("the old leader follows the new one", WAIT_LIMIT, follows)
         .await
         .unwrap();
     tokio::time::sleep(LONG_ENOUGH).await;
     wait_queue(&cluster, others[0], 1).await;
     let release = Call::new(Method::DELETE, format!("{LOCK}?token={token}"));
     cluster.expect(others[0], release, 204).await.unwrap();
-    let granted = tokio::time::timeout(SOON, waiter).await.unwrap().unwrap().unwrap();
+    let granted = tokio::time::timeout(WAIT_LIMIT, waiter)
+        .await
+        .unwrap()
+        .unwrap()
+        .unwrap();
     assert_eq!(
         granted.expect_status(200).unwrap().json().unwrap()["owner"],
         json!("waiter")

@@ -8,9 +8,9 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, Sent, messages};
+use quorate_torture::workload::{Chat, SendOutcome, messages};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const TIMEOUT: Duration = Duration::from_millis(1000);
 /// The delay that a busy machine may add to a request's time-out.
@@ -21,7 +21,7 @@ async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover()
     let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::start(&chat, &cluster.ids(), 4, 2);
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
 
     // Kill two of the five nodes, including the leader.
     let first = cluster.leader().await.unwrap();
@@ -29,7 +29,7 @@ async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover()
     chat.history.fault("kill-two", Some(first));
     let begun = Instant::now();
     cluster.kill_together(&[first, second]).await.unwrap();
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     println!(
         "two killed, the leader among them: {:?} without an acknowledgement",
         chat.longest_gap(begun)
@@ -52,7 +52,7 @@ async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover()
         let before = Instant::now();
         eventually(
             "a write is refused for want of a leader",
-            SOON,
+            WAIT_LIMIT,
             async || match write_without_quorum(&chat, *node).await {
                 (503, code) if code == "no_leader" => Ok(()),
                 other => Err(format!("{other:?}")),
@@ -82,13 +82,13 @@ async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover()
     let begun = Instant::now();
     cluster.restart(second).unwrap();
     cluster.restart(third).unwrap();
-    chat.wait_acknowledged(1, SOON).await.unwrap();
+    chat.wait_acknowledged(1, WAIT_LIMIT).await.unwrap();
     println!("two restarted: the first acknowledgement after {:?}", begun.elapsed());
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
     cluster.restart(first).unwrap();
     cluster.wait_all_ready().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
 }
 
@@ -104,12 +104,12 @@ async fn write_without_quorum(chat: &Chat, node: u64) -> (u16, String) {
         "the answer took {took:?} of {TIMEOUT:?}: {sent:?}"
     );
     match sent {
-        Sent::Refused(answer) => {
+        SendOutcome::Refused(answer) => {
             assert_eq!((answer.status, answer.code().as_str()), (503, "no_leader"), "{answer}");
             assert!(answer.header("Retry-After").is_some(), "{answer}");
             (answer.status, answer.code())
         }
-        Sent::Unknown(what) => {
+        SendOutcome::Unknown(what) => {
             assert!(
                 what.starts_with("504") && what.contains(r#""commit_unknown""#),
                 "{what}"

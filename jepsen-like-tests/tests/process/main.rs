@@ -71,7 +71,7 @@ mod workloads;
 use std::time::Duration;
 
 /// The time limit for anything that normally takes well under a second.
-const SOON: Duration = Duration::from_secs(20);
+const WAIT_LIMIT: Duration = Duration::from_secs(20);
 
 /// The cluster version that is reached when all nodes run this build.
 const CLUSTER_VERSION: u64 = 5;

@@ -8,23 +8,23 @@ use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::Chat;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
     let cluster = Arc::new(Cluster::options().start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["harbour", "hall"]).await.unwrap();
-    let load = Load::everywhere(&chat, 4, 1);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 4, 1);
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
 
     for id in [4, 5] {
         let begun = Instant::now();
         chat.history.fault("add", Some(id));
         cluster.add(id).await.unwrap();
-        chat.wait_acknowledged(50, SOON).await.unwrap();
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
         print_timing(&chat, &format!("node {id} added"), begun);
     }
-    eventually("two failures are tolerated", SOON, async || {
+    eventually("two failures are tolerated", WAIT_LIMIT, async || {
         let members = cluster.membership(5).await.map_err(|error| error.to_string())?;
         match members["failures_tolerated"].as_u64() {
             Some(2) => Ok(()),
@@ -40,7 +40,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         // Vary the node that receives the request.
         let via = cluster.others(to)[to as usize % 4];
         assert_eq!(cluster.transfer(via, Some(to)).await.unwrap(), to);
-        chat.wait_acknowledged(20, SOON).await.unwrap();
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
         print_timing(&chat, &format!("node {to} leads"), begun);
     }
 
@@ -50,7 +50,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         let begun = Instant::now();
         chat.history.fault("remove", Some(id));
         cluster.remove(id).await.unwrap();
-        chat.wait_acknowledged(50, SOON).await.unwrap();
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
         print_timing(&chat, &format!("{what}, node {id}, removed"), begun);
     }
     load.stop().await.unwrap();
@@ -65,7 +65,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         .map(|node| node["id"].as_u64().unwrap())
         .collect();
     assert_eq!(named, left, "{members}");
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(
         verdict.acknowledged >= 350 && verdict.reads >= 20,
         "too little happened: {verdict}"

@@ -8,7 +8,7 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// Returns each node's client URL and peer address, as reported by the node at `url`.
 async fn addresses(cluster: &Cluster, url: &str) -> Result<BTreeMap<u64, (String, String)>, String> {
@@ -33,7 +33,7 @@ async fn nodes_that_swapped_addresses_are_found_again() {
     let urls: Vec<String> = cluster.ids().iter().map(|id| cluster.node(*id).url()).collect();
     let before = addresses(&cluster, &urls[0]).await.unwrap();
     for id in cluster.ids() {
-        cluster.terminate(id, SOON).await.unwrap();
+        cluster.terminate(id, WAIT_LIMIT).await.unwrap();
     }
 
     let now = BTreeMap::from([(1, &before[&1]), (2, &before[&3]), (3, &before[&2])]);
@@ -66,7 +66,7 @@ async fn nodes_that_swapped_addresses_are_found_again() {
         })
         .collect();
     for url in &urls {
-        eventually("the cluster knows where its nodes are", SOON, async || {
+        eventually("the cluster knows where its nodes are", WAIT_LIMIT, async || {
             let found = addresses(&cluster, url).await?;
             match now.iter().all(|(id, place)| found.get(id) == Some(*place)) {
                 true => Ok(()),

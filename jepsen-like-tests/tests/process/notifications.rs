@@ -11,7 +11,7 @@ use quorate_torture::wait::eventually;
 use serde_json::json;
 
 use self::browser::{Browser, CONTACT};
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// Starts a cluster in which ann and bob are members of the room `tea` and get a notification for each of its messages.
 async fn start() -> (Cluster, [Browser; 2]) {
@@ -49,7 +49,7 @@ async fn start() -> (Cluster, [Browser; 2]) {
 }
 
 async fn run(cluster: &Cluster, args: &[&str]) -> String {
-    let output = cli::run(cluster.cli(args), SOON).await.unwrap();
+    let output = cli::run(cluster.cli(args), WAIT_LIMIT).await.unwrap();
     assert_eq!(output.code, Some(0), "{args:?}: {}", output.stderr);
     output.stdout
 }
@@ -59,7 +59,10 @@ async fn expect(browser: &Browser, texts: &[&str]) {
         got if got.len() >= texts.len() => Ok(got),
         got => Err(format!("{got:?}")),
     };
-    assert_eq!(eventually("notifications arrive", SOON, enough).await.unwrap(), texts);
+    assert_eq!(
+        eventually("notifications arrive", WAIT_LIMIT, enough).await.unwrap(),
+        texts
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

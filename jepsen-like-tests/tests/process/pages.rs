@@ -10,7 +10,7 @@ use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::json;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const MESSAGES: usize = 20;
 /// The number of edits in each phase: before the leader dies, while it is down, and after its restart.
@@ -35,7 +35,7 @@ async fn write(cluster: &Cluster, acknowledged: &Acknowledged, edits: std::ops::
         let edit = Call::new(Method::PATCH, path(seq + 1))
             .json(&json!({ "text": n.to_string() }))
             .key(&format!("edit-{n}"));
-        eventually("the edit is acknowledged", SOON, async || {
+        eventually("the edit is acknowledged", WAIT_LIMIT, async || {
             let node = nodes[turn.fetch_add(1, Ordering::Relaxed) % nodes.len()];
             match cluster.send(node, edit.clone()).await {
                 Ok(answer) if answer.status == 200 => Ok(()),

@@ -8,8 +8,8 @@ use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::backup::text;
-use crate::{CLUSTER_VERSION, SOON};
+use crate::backup::path_str;
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_end_at_sigterm_as_process_one() {
@@ -17,7 +17,7 @@ async fn commands_end_at_sigterm_as_process_one() {
         let namespace = ["--map-root-user", "--pid", "--fork", "--kill-child"];
         cli::command(Path::new("unshare"), &[&namespace, args].concat())
     };
-    if !cli::run(unshare(&["true"]), SOON)
+    if !cli::run(unshare(&["true"]), WAIT_LIMIT)
         .await
         .is_ok_and(|ran| ran.code == Some(0))
     {
@@ -34,19 +34,23 @@ async fn commands_end_at_sigterm_as_process_one() {
         &endpoints,
     ];
 
-    let wrong = cli::run(unshare(&[&program[..], &["frobnicate"]].concat()), SOON).await;
+    let wrong = cli::run(unshare(&[&program[..], &["frobnicate"]].concat()), WAIT_LIMIT).await;
     assert_eq!(wrong.unwrap().code, Some(2));
     for args in [
-        &["backup", "create", text(&place), "--every", "1h"][..],
+        &["backup", "create", path_str(&place), "--every", "1h"][..],
         &["tail", "hall", "--last", "1"],
     ] {
         let mut child = unshare(&[&program, args].concat()).spawn().unwrap();
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let first = tokio::time::timeout(SOON, lines.next_line()).await;
+        let first = tokio::time::timeout(WAIT_LIMIT, lines.next_line()).await;
         assert!(first.unwrap().unwrap().is_some(), "{args:?}");
         let outer = child.id().unwrap();
         let one = std::fs::read_to_string(format!("/proc/{outer}/task/{outer}/children")).unwrap();
         kill(Pid::from_raw(one.trim().parse().unwrap()), Signal::SIGTERM).unwrap();
-        assert_eq!(cli::finish(child, SOON).await.unwrap().code, Some(143), "{args:?}");
+        assert_eq!(
+            cli::finish(child, WAIT_LIMIT).await.unwrap().code,
+            Some(143),
+            "{args:?}"
+        );
     }
 }

@@ -6,7 +6,7 @@ use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use serde_json::json;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const RECORD: &str = "/v1/records/offers/tea";
 const TTL_MS: u64 = 16_000;
@@ -19,10 +19,13 @@ async fn a_failover_in_an_idle_store_does_not_restart_a_ttl() {
     let put = Call::put(RECORD, &json!({ "value": 1, "ttl_ms": TTL_MS }));
     cluster.expect(old, put, 200).await.unwrap();
     let has_aged = async || {
-        ensure!(left_ms(&cluster, old).await? <= TTL_MS - 3000, "less than 3 s have passed");
+        ensure!(
+            left_ms(&cluster, old).await? <= TTL_MS - 3000,
+            "less than 3 s have passed"
+        );
         Ok(())
     };
-    eventually("three seconds of the ttl pass", SOON, has_aged)
+    eventually("three seconds of the ttl pass", WAIT_LIMIT, has_aged)
         .await
         .unwrap();
 

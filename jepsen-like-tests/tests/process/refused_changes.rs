@@ -1,19 +1,19 @@
 //! Harmful membership changes are refused with a reason, and change nothing.
 
-use quorate_torture::cluster::{Cluster, Newcomer, node_of};
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::cluster::{Cluster, NewNode, node_of};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
-async fn add(cluster: &Cluster, via: u64, body: &Value, status: u16) -> Answer {
+async fn add(cluster: &Cluster, via: u64, body: &Value, status: u16) -> Response {
     let call = Call::post("/v1/cluster/nodes", body);
     cluster.expect(via, call, status).await.unwrap()
 }
 
-async fn remove(cluster: &Cluster, via: u64, id: u64, status: u16) -> Answer {
+async fn remove(cluster: &Cluster, via: u64, id: u64, status: u16) -> Response {
     let call = Call::new(Method::DELETE, format!("/v1/cluster/nodes/{id}"));
     cluster.expect(via, call, status).await.unwrap()
 }
@@ -25,7 +25,7 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     let before = cluster.membership(2).await.unwrap();
 
     // A new node may not reuse a member's id or either of its addresses.
-    let own = cluster.registration(&Newcomer::new(4), None);
+    let own = cluster.registration(&NewNode::new(4), None);
     let with = |changes: &[(&str, Value)]| {
         let mut body = own.clone();
         for (name, value) in changes {
@@ -55,13 +55,16 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     }
     assert_eq!(remove(&cluster, 3, 9, 404).await.code(), "not_found");
     let unchanged = cluster.membership(2).await.unwrap();
-    assert_eq!(unchanged["changes"], before["changes"], "a refusal must not be listed as a change");
+    assert_eq!(
+        unchanged["changes"], before["changes"],
+        "a refusal must not be listed as a change"
+    );
     assert_eq!(unchanged["nodes"].as_array().unwrap().len(), 3);
 
     // While an added node has not started yet, no other node can be added.
     add(&cluster, 3, &own, 202).await;
     add(&cluster, 1, &own, 202).await;
-    let second = cluster.registration(&Newcomer::new(5), None);
+    let second = cluster.registration(&NewNode::new(5), None);
     assert_eq!(add(&cluster, 2, &second, 409).await.code(), "conflict");
     let shown = cluster.membership(cluster.leader().await.unwrap()).await.unwrap();
     let change = shown["changes"].as_array().unwrap().last().unwrap();
@@ -70,14 +73,14 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
         (Some(4), Some("contacting")),
         "{shown}"
     );
-    cluster.start_new(&Newcomer::new(4)).await.unwrap();
+    cluster.start_new(&NewNode::new(4)).await.unwrap();
     cluster.wait_voter(4).await.unwrap();
 
     // A removed id can never return: not with its old directory, not with an empty one, and not by being added again.
     cluster.remove(4).await.unwrap();
     let old = cluster.gone(4);
     old.process().start().unwrap();
-    let ended = old.process().wait_end(SOON).await.unwrap();
+    let ended = old.process().wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(!ended.success(), "{ended}");
     assert!(old.process().log_tail(4 << 10).contains("removed"));
     let again = add(&cluster, 2, &own, 422).await;
@@ -87,7 +90,7 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     );
     std::fs::remove_dir_all(old.data()).unwrap();
     old.process().start().unwrap();
-    let ended = old.process().wait_end(SOON).await.unwrap();
+    let ended = old.process().wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(!ended.success(), "{ended}");
     assert!(old.process().log_tail(4 << 10).contains("never used again"));
     cluster.wait_writable(1, "hall").await.unwrap();
@@ -101,7 +104,7 @@ async fn a_removal_that_would_cost_the_quorum_is_refused() {
     let leader = cluster.leader().await.unwrap();
     let (dead, alive) = (cluster.others(leader)[0], cluster.others(leader)[1]);
     cluster.kill(dead).await.unwrap();
-    eventually("the dead node is known to be unreachable", SOON, async || {
+    eventually("the dead node is known to be unreachable", WAIT_LIMIT, async || {
         let members = cluster.membership(leader).await.map_err(|error| error.to_string())?;
         match node_of(&members, dead) {
             Some(node) if node["state"] == "unreachable" => Ok(()),
@@ -130,6 +133,6 @@ async fn a_removal_that_would_cost_the_quorum_is_refused() {
     // The removed node restarts, learns of its removal, and exits.
     let old = cluster.gone(dead);
     old.process().start().unwrap();
-    assert!(!old.process().wait_end(SOON).await.unwrap().success());
+    assert!(!old.process().wait_exit(WAIT_LIMIT).await.unwrap().success());
     assert!(old.process().log_tail(4 << 10).contains("removed"));
 }

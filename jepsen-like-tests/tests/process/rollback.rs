@@ -4,14 +4,14 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use quorate_torture::cli;
-use quorate_torture::cluster::{Cluster, Newcomer, Process, built_binary, node_of};
+use quorate_torture::cluster::{Cluster, NewNode, Process, built_binary, node_of};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::{fill, messages, whole_room};
 use serde_json::json;
 
 use crate::snapshots::{LOG_ARGS, LOG_BYTES_MAX, purge};
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const SENT: usize = 20;
 
@@ -61,7 +61,7 @@ impl Scenario {
     }
 
     fn start_on_copy(&self) {
-        self.cluster.put_back(self.stale, &self.copy).unwrap();
+        self.cluster.restore_data(self.stale, &self.copy).unwrap();
         self.cluster.restart(self.stale).unwrap();
     }
 
@@ -76,7 +76,7 @@ impl Scenario {
         } = self;
         let term = async |id| cluster.membership(id).await.unwrap()["term"].as_u64().unwrap();
         let old_term = term(*leader).await;
-        cluster.terminate(*leader, SOON).await.unwrap();
+        cluster.terminate(*leader, WAIT_LIMIT).await.unwrap();
         self.start_on_copy();
         // Remove what `away` may have recorded about `stale` after the copy was made. The file may not exist.
         let _ = std::fs::remove_file(cluster.node(*away).data().join("PEERS"));
@@ -102,7 +102,7 @@ impl Scenario {
 
 /// Waits until the process exits with code 1. Returns its error message, which is the only line that is not JSON.
 async fn exit_error(process: &Process) -> String {
-    let status = process.wait_end(SOON).await.unwrap();
+    let status = process.wait_exit(WAIT_LIMIT).await.unwrap();
     let log = process.log_tail(8 << 10);
     assert_eq!(status.code(), Some(1), "{log}");
     log.lines().rfind(|line| !line.starts_with('{')).unwrap().to_owned()
@@ -122,7 +122,7 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
     );
 
     let refused = format!("quorate_peer_refused{{peer=\"{stale}\"}}");
-    eventually("the metric shows the refusal", SOON, async || {
+    eventually("the metric shows the refusal", WAIT_LIMIT, async || {
         let value = cluster.metric(*leader, &refused).await?;
         anyhow::ensure!(value == 1.0, "{value}");
         Ok(())
@@ -130,7 +130,7 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
     .await
     .unwrap();
 
-    let status = cli::run(cluster.cli(&["status"]), SOON).await.unwrap();
+    let status = cli::run(cluster.cli(&["status"]), WAIT_LIMIT).await.unwrap();
     let line = format!("node {stale}: it is refused and must be replaced");
     assert!(status.stdout.contains(&line), "{}", status.stdout);
 
@@ -141,7 +141,7 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
 
     cluster.restart(*leader).unwrap();
     scenario.assert_nothing_is_lost().await;
-    cluster.replace(*stale, &Newcomer::new(4)).await.unwrap();
+    cluster.replace(*stale, &NewNode::new(4)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -150,7 +150,7 @@ async fn a_node_that_was_restarted_still_knows_what_its_peer_confirmed() {
     let Scenario {
         cluster, leader, stale, ..
     } = &scenario;
-    cluster.terminate(*leader, SOON).await.unwrap();
+    cluster.terminate(*leader, WAIT_LIMIT).await.unwrap();
     scenario.start_on_copy();
     cluster.restart(*leader).unwrap();
     let said = exit_error(cluster.node(*stale).process()).await;
@@ -182,11 +182,11 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
     let new = cluster.folder().join("recovered");
     let (from, into) = (node.data().to_str().unwrap(), new.to_str().unwrap());
     let recover = cluster.bare_cli(&["recover", from, "--into", into, "--accept-data-loss"]);
-    let recovered = cli::run(recover, SOON).await.unwrap();
+    let recovered = cli::run(recover, WAIT_LIMIT).await.unwrap();
     assert_eq!(recovered.code, Some(0), "{}", recovered.stderr);
     assert!(recovered.stderr.contains("leave the other nodes alone"));
     let (_alone, url) = start_elsewhere(cluster, *leader, &new, "");
-    let room = eventually("the recovered node answers", SOON, async || {
+    let room = eventually("the recovered node answers", WAIT_LIMIT, async || {
         let answer = cluster.http().send(&url, Call::get("/v1/rooms/hall")).await?;
         answer.expect_status(200)?.json()
     });
@@ -212,7 +212,7 @@ async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
     purge(cluster, &[*stale, *away]).await;
     // After a restart, the nodes know the history of leader changes only from their files.
     for id in [*stale, *away] {
-        cluster.terminate(id, SOON).await.unwrap();
+        cluster.terminate(id, WAIT_LIMIT).await.unwrap();
         cluster.restart(id).unwrap();
     }
     cluster.wait_writable(*away, "hall").await.unwrap();
@@ -230,7 +230,7 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
     let leader = cluster.leader().await.unwrap();
     let original = cluster.others(leader)[0];
     let members = cluster.membership(leader).await.unwrap();
-    cluster.terminate(original, SOON).await.unwrap();
+    cluster.terminate(original, WAIT_LIMIT).await.unwrap();
     let copy = cluster.copy_data(original).unwrap();
     cluster.restart(original).unwrap();
     cluster.wait_all_ready().await.unwrap();
@@ -242,7 +242,7 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
     });
     let (clone, _) = start_elsewhere(&cluster, original, &copy, &listed.collect::<String>());
     // The clone is refused at once if the cluster has written anything since the copy.
-    eventually("the clone is turned down", SOON, async || {
+    eventually("the clone is turned down", WAIT_LIMIT, async || {
         let log = clone.log_since(0);
         let is_told = log.contains("one of the two is a clone") || log.contains("gone back in time");
         is_told.then_some(()).ok_or(log)
@@ -258,7 +258,7 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
         node_of(&now, original).unwrap()["client_url"],
         cluster.node(original).url()
     );
-    eventually("the original counts", SOON, async || {
+    eventually("the original counts", WAIT_LIMIT, async || {
         let now = cluster.membership(leader).await?;
         anyhow::ensure!(now["failures_tolerated"] == 1, "{now}");
         Ok(())

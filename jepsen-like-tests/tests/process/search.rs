@@ -15,7 +15,7 @@ use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, SOON, sample_logs};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT, sample_logs};
 
 const WORDS: usize = 200;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -106,21 +106,25 @@ async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
         cluster.restart(id).unwrap();
         cluster.wait_ready(&[id]).await.unwrap();
         assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"), "{mishap}");
-        let told = eventually("the metric and the log show the index's state", SOON, async || {
-            let count = cluster.metric(id, "quorate_search_messages").await?;
-            let log = node.process().log_since(logged);
-            let was_built = log.contains("the search index is built") || log.contains("will be rebuilt");
-            anyhow::ensure!(
-                count as usize == lines.len() && was_built == (mishap != "none"),
-                "{mishap}: {count}, {log}"
-            );
-            Ok(())
-        });
+        let told = eventually(
+            "the metric and the log show the index's state",
+            WAIT_LIMIT,
+            async || {
+                let count = cluster.metric(id, "quorate_search_messages").await?;
+                let log = node.process().log_since(logged);
+                let was_built = log.contains("the search index is built") || log.contains("will be rebuilt");
+                anyhow::ensure!(
+                    count as usize == lines.len() && was_built == (mishap != "none"),
+                    "{mishap}: {count}, {log}"
+                );
+                Ok(())
+            },
+        );
         told.await.unwrap();
     }
     assert_eq!(found(&cluster, leader, "龙井").await, scan(&lines, "龙井"));
     cluster.verify().await.unwrap();
-    assert!(cluster.terminate(id, SOON).await.unwrap().success());
+    assert!(cluster.terminate(id, WAIT_LIMIT).await.unwrap().success());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -138,7 +142,7 @@ async fn a_node_serves_without_its_index_and_the_command_line_says_so() {
     cluster.expect(1, send, 201).await.unwrap();
     let search = async || {
         let command = cluster.cli(&["search", "tea", "green", "--room", "hall", "--sender", "root"]);
-        cli::run(command, SOON).await.unwrap()
+        cli::run(command, WAIT_LIMIT).await.unwrap()
     };
     let said = search().await;
     assert_eq!((said.code, said.stdout.as_str()), (Some(0), ""));
@@ -176,7 +180,7 @@ async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<MessageRef> {
     let (mut places, mut cursor) = (BTreeSet::new(), String::new());
     loop {
         let path = format!("/v1/search?q={}&limit=500{cursor}", encoded(word));
-        let page = eventually("the answer is complete", SOON, async || {
+        let page = eventually("the answer is complete", WAIT_LIMIT, async || {
             let page = cluster.expect(id, Call::get(&path), 200).await.unwrap().json().unwrap();
             (page["complete"] == true).then_some(page).ok_or("not yet")
         });

@@ -4,8 +4,8 @@ use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 
-use crate::backup::{quorate, text};
-use crate::{CLUSTER_VERSION, SOON};
+use crate::backup::{path_str, quorate};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// Waits until exactly these nodes are members, and all of them are voters and up to date.
 async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
@@ -25,7 +25,7 @@ async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
 
 /// Restarts node 2 if it has exited, as a kubelet does.
 fn supervise(cluster: &Cluster) {
-    if !cluster.node(2).process().runs() {
+    if !cluster.node(2).process().is_running() {
         cluster.restart(2).unwrap();
     }
 }
@@ -49,7 +49,7 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     lose_disk(&cluster, 2).await;
     cluster.kill(3).await.unwrap();
     cluster.restart(2).unwrap();
-    eventually("the node says why it waits", SOON, async || {
+    eventually("the node says why it waits", WAIT_LIMIT, async || {
         supervise(&cluster);
         let log = cluster.node(2).process().log_since(0);
         log.contains("joining the cluster").then_some(()).ok_or(log)
@@ -60,7 +60,7 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     expect_voters(&cluster, [1, 3, 102]).await;
 
     // A node that still has its data keeps its id.
-    cluster.terminate(2, SOON).await.unwrap();
+    cluster.terminate(2, WAIT_LIMIT).await.unwrap();
     cluster.restart(2).unwrap();
     cluster.wait_ready(&[2]).await.unwrap();
     expect_voters(&cluster, [1, 3, 102]).await;
@@ -69,7 +69,7 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     lose_disk(&cluster, 2).await;
     cluster.kill_together(&[1, 3]).await.unwrap();
     cluster.restart(2).unwrap();
-    eventually("it has started", SOON, async || {
+    eventually("it has started", WAIT_LIMIT, async || {
         cluster.expect(2, Call::get("/livez"), 200).await
     })
     .await
@@ -82,8 +82,8 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     // An operator removes the node. No member then has its address, so the node must find out that each of its earlier
     // ids is used up.
     lose_disk(&cluster, 2).await;
-    eventually("the node is removed", SOON, async || {
-        let answer = cluster.ask_remove(1, 202).await?;
+    eventually("the node is removed", WAIT_LIMIT, async || {
+        let answer = cluster.request_removal(1, 202).await?;
         anyhow::ensure!(matches!(answer.status, 204 | 404), "{answer}");
         Ok(())
     })
@@ -99,13 +99,13 @@ async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_res
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let place = cluster.folder().join("backups");
-    quorate(&cluster, &["backup", "create", text(&place)], 0).await;
+    quorate(&cluster, &["backup", "create", path_str(&place)], 0).await;
 
     // The operator forgets to wipe node 3, so node 2 learns from it that its id is taken.
     lose_disk(&cluster, 1).await;
     lose_disk(&cluster, 2).await;
     cluster.restart(2).unwrap();
-    eventually("the node has a new id", SOON, async || {
+    eventually("the node has a new id", WAIT_LIMIT, async || {
         supervise(&cluster);
         let log = cluster.node(2).process().log_since(0);
         log.contains("joining the cluster").then_some(()).ok_or(log)
@@ -115,10 +115,16 @@ async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_res
     lose_disk(&cluster, 3).await;
 
     let first = cluster.node(1);
-    let restore = ["backup", "restore", text(&place), "--data-dir", text(first.data())];
+    let restore = [
+        "backup",
+        "restore",
+        path_str(&place),
+        "--data-dir",
+        path_str(first.data()),
+    ];
     quorate(&cluster, &restore, 0).await;
     cluster.restart(1).unwrap();
-    eventually("the restored node says what it waits for", SOON, async || {
+    eventually("the restored node says what it waits for", WAIT_LIMIT, async || {
         cluster.expect(1, Call::get("/livez"), 200).await?;
         let answer = cluster.expect(1, Call::get("/readyz"), 503).await?;
         anyhow::ensure!(answer.to_string().contains("the nodes [2, 3]"), "{answer}");

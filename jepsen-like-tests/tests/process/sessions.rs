@@ -5,8 +5,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use quorate_torture::cli::{Output, finish, run};
-use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, Newcomer, node_of};
-use quorate_torture::http::{Answer, Call};
+use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode, node_of};
+use quorate_torture::http::{Call, Response};
 use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
@@ -15,7 +15,7 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const ROOT_TOKEN: &str = "root-0123456789-0123456789-0123456789";
 const PASSWORD: &str = "correct horse battery staple";
@@ -49,7 +49,7 @@ impl AuthCluster {
         this
     }
 
-    async fn expect(&self, node: u64, call: Call, status: u16) -> Answer {
+    async fn expect(&self, node: u64, call: Call, status: u16) -> Response {
         self.cluster.expect(node, call, status).await.unwrap()
     }
 
@@ -57,7 +57,7 @@ impl AuthCluster {
     /// node verifies only one password at a time.
     async fn sign_in(&self, node: u64, password: &str) -> String {
         let body = json!({ "user": "ann", "password": password });
-        let answer = eventually("ann is signed in", SOON, async || {
+        let answer = eventually("ann is signed in", WAIT_LIMIT, async || {
             match self.cluster.send(node, Call::post("/v1/sessions", &body)).await {
                 Ok(answer) if answer.status == 201 => Ok(answer),
                 Ok(answer) => Err(answer.to_string()),
@@ -100,7 +100,7 @@ impl AuthCluster {
             let mut stream = opened
                 .unwrap()
                 .unwrap_or_else(|refused| panic!("node {node}: {refused}"));
-            stream.next_named("bookmark", SOON).await.unwrap().unwrap();
+            stream.next_named("bookmark", WAIT_LIMIT).await.unwrap().unwrap();
             streams.push(stream);
         }
         streams
@@ -166,8 +166,7 @@ async fn a_session_is_valid_on_every_node_through_failures_until_it_ends() {
     }
 
     // Signing out at one node takes effect on all nodes at once. The other session stays valid.
-    auth
-        .expect(3, by(&token, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
+    auth.expect(3, by(&token, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
         .await;
     auth.expect_refused_everywhere(&token).await;
     auth.expect_authenticated(2, &during).await;
@@ -194,15 +193,18 @@ async fn open_streams_end_on_every_node_with_their_session() {
     let (first, second) = (auth.sign_in(1, PASSWORD).await, auth.sign_in(2, PASSWORD).await);
     let (mut of_first, mut of_second) = (auth.streams(&first).await, auth.streams(&second).await);
 
-    auth
-        .expect(2, by(&first, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
+    auth.expect(2, by(&first, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
         .await;
     for stream in &mut of_first {
-        assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "the stream must end without another event");
+        assert_eq!(
+            stream.next(AT_ONCE).await.unwrap(),
+            None,
+            "the stream must end without another event"
+        );
     }
     auth.expect(1, by(&second, say("for those who are left")), 201).await;
     for stream in &mut of_second {
-        let event = stream.next_named("message", SOON).await.unwrap().unwrap();
+        let event = stream.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
         assert_eq!(event.data["text"], "for those who are left");
     }
 
@@ -212,12 +214,16 @@ async fn open_streams_end_on_every_node_with_their_session() {
     let patch = Call::new(Method::PATCH, "/v1/users/ann").json(&json!({ "password": "another one" }));
     auth.expect(1, by(&third, patch), 200).await;
     for stream in &mut of_second {
-        assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "the stream must end without another event");
+        assert_eq!(
+            stream.next(AT_ONCE).await.unwrap(),
+            None,
+            "the stream must end without another event"
+        );
     }
     auth.expect_refused_everywhere(&second).await;
     auth.expect(2, by(&third, say("still here")), 201).await;
     for stream in &mut of_third {
-        let event = stream.next_named("message", SOON).await.unwrap().unwrap();
+        let event = stream.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
         assert_eq!(event.data["text"], "still here");
     }
     let old = json!({ "user": "ann", "password": PASSWORD });
@@ -232,7 +238,7 @@ async fn a_session_expires_by_the_clusters_clock() {
     let token = auth.sign_in(1, PASSWORD).await;
     let mut streams = auth.streams(&token).await;
     for stream in &mut streams {
-        while let Some(event) = stream.next(SOON).await.unwrap() {
+        while let Some(event) = stream.next(WAIT_LIMIT).await.unwrap() {
             assert_eq!(event.name, "bookmark", "only bookmarks may precede the end");
         }
     }
@@ -258,7 +264,7 @@ async fn the_command_line_signs_in_and_out() {
     assert_eq!(auth.cli(&["login", "bob"], None, "").await.code, Some(2));
     // An invalid token in the environment does not prevent a login.
     let stale = format!("qst_{}", "0".repeat(64));
-    let signed_in = eventually("bob is signed in", SOON, async || {
+    let signed_in = eventually("bob is signed in", WAIT_LIMIT, async || {
         let output = auth
             .cli(&["login", "bob", "--device", "test"], Some(&stale), "bob's\n")
             .await;
@@ -297,7 +303,7 @@ async fn the_command_line_signs_in_and_out() {
 async fn a_node_joins_a_cluster_that_enforces_accounts() {
     let auth = AuthCluster::start(&[]).await;
     let token = auth.sign_in(1, PASSWORD).await;
-    auth.cluster.start_new(&Newcomer::new(4)).await.unwrap();
+    auth.cluster.start_new(&NewNode::new(4)).await.unwrap();
     eventually("the new node votes", JOIN_TIMEOUT, async || {
         let answer = auth.cluster.send(1, by(ROOT_TOKEN, Call::get("/v1/cluster"))).await;
         let members = answer

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, Newcomer};
+use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::{Chat, fill};
 use reqwest::Method;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// The smallest log limit that a node accepts.
 pub(crate) const LOG_BYTES_MAX: u64 = 1 << 20;
@@ -26,7 +26,7 @@ pub(crate) async fn purge(cluster: &Cluster, ids: &[u64]) {
         cluster.take_snapshot(*id).await.unwrap();
     }
     for id in ids {
-        eventually("the log is purged", SOON, async || {
+        eventually("the log is purged", WAIT_LIMIT, async || {
             let kept = cluster.metric(*id, "quorate_log_retained_bytes").await;
             match kept.map_err(|error| error.to_string())? {
                 bytes if bytes <= LOG_BYTES_MAX as f64 => Ok(()),
@@ -40,7 +40,7 @@ pub(crate) async fn purge(cluster: &Cluster, ids: &[u64]) {
 
 /// Waits until the node has received snapshot data since its last start.
 async fn wait_received(cluster: &Cluster, id: u64) {
-    eventually("the node receives a snapshot", SOON, async || {
+    eventually("the node receives a snapshot", WAIT_LIMIT, async || {
         let received = cluster.metric(id, "quorate_snapshot_received_bytes_total").await;
         match received.map_err(|error| error.to_string())? {
             0.0 => Err(format!("node {id} has received none")),
@@ -59,12 +59,12 @@ async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
     fill(&cluster, 1, "archive", ARCHIVE_BYTES, 1).await.unwrap();
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::start(&chat, &[1, 2, 3], 4, 1);
-    chat.wait_acknowledged(ENOUGH_ENTRIES, SOON).await.unwrap();
+    chat.wait_acknowledged(ENOUGH_ENTRIES, WAIT_LIMIT).await.unwrap();
     purge(&cluster, &[1, 2, 3]).await;
 
     // Interrupt the transfer and kill the receiver, twice. The second transfer gets further than the first.
     chat.history.fault("add", Some(4));
-    cluster.prepare_new(&Newcomer::new(4)).await.unwrap();
+    cluster.prepare_new(&NewNode::new(4)).await.unwrap();
     for bytes in [ARCHIVE_BYTES / 8, ARCHIVE_BYTES / 4] {
         cluster.network().cut_after(4, bytes);
         cluster.restart(4).unwrap();
@@ -72,27 +72,27 @@ async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
         nothing_else_can_be_changed(&cluster).await;
         chat.history.fault("kill", Some(4));
         cluster.kill(4).await.unwrap();
-        chat.wait_acknowledged(50, SOON).await.unwrap();
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
         cluster.network().heal();
     }
     cluster.restart(4).unwrap();
     cluster.wait_voter(4).await.unwrap();
     cluster.wait_ready(&[4]).await.unwrap();
     wait_received(&cluster, 4).await;
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
 
     // The node keeps the received data when it is killed again.
     cluster.kill(4).await.unwrap();
     cluster.restart(4).unwrap();
     cluster.wait_all_ready().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 150, "too little happened: {verdict}");
 }
 
 /// Checks that no node can be added or removed while a learner is catching up.
 async fn nothing_else_can_be_changed(cluster: &Cluster) {
-    let second = Call::post("/v1/cluster/nodes", &cluster.registration(&Newcomer::new(5), None));
+    let second = Call::post("/v1/cluster/nodes", &cluster.registration(&NewNode::new(5), None));
     let refused = cluster.expect(2, second, 409).await.unwrap();
     assert_eq!(refused.code(), "conflict", "{refused}");
     let removal = Call::new(Method::DELETE, "/v1/cluster/nodes/3");
@@ -104,8 +104,8 @@ async fn nothing_else_can_be_changed(cluster: &Cluster) {
 async fn a_follower_that_missed_what_was_purged_catches_up_by_snapshot() {
     let cluster = Arc::new(Cluster::options().serve_args(&LOG_ARGS).start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["hall", "archive"]).await.unwrap();
-    let load = Load::everywhere(&chat, 3, 1);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    let load = Load::on_all_nodes(&chat, 3, 1);
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let late = cluster.others(leader)[0];
 
@@ -113,18 +113,18 @@ async fn a_follower_that_missed_what_was_purged_catches_up_by_snapshot() {
     cluster.kill(late).await.unwrap();
     cluster.create_room(leader, "meanwhile").await.unwrap();
     fill(&cluster, leader, "meanwhile", 4 * LOG_BYTES_MAX, 2).await.unwrap();
-    chat.wait_acknowledged(ENOUGH_ENTRIES, SOON).await.unwrap();
+    chat.wait_acknowledged(ENOUGH_ENTRIES, WAIT_LIMIT).await.unwrap();
     purge(&cluster, &cluster.others(late)).await;
     cluster.restart(late).unwrap();
     cluster.wait_ready(&[late]).await.unwrap();
     wait_received(&cluster, late).await;
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
 
     // A received snapshot must be as durable as the node's own writes.
     cluster.kill_together(&cluster.ids()).await.unwrap();
     cluster.start_all().unwrap();
     cluster.wait_all_ready().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 100, "too little happened: {verdict}");
 }

@@ -8,10 +8,10 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::stream::{Event, Stream};
-use quorate_torture::workload::{Chat, each_once, messages, whole_room};
+use quorate_torture::workload::{Chat, ensure_consecutive, messages, whole_room};
 use serde_json::{Value, json};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const PATH: &str = "/v1/rooms/hall/stream";
 
@@ -48,7 +48,7 @@ impl Reader {
         };
         let mut wanted = count;
         while wanted > 0 {
-            let Some(event) = stream.next(SOON).await? else {
+            let Some(event) = stream.next(WAIT_LIMIT).await? else {
                 return Ok(());
             };
             if event.name == "message" {
@@ -89,11 +89,11 @@ async fn a_stream_resumes_on_other_nodes_while_the_leader_dies() {
         }
     }
     let killed = killed.unwrap();
-    chat.wait_acknowledged(20, SOON).await.unwrap();
+    chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
     cluster.restart(killed).unwrap();
     cluster.wait_all_ready().await.unwrap();
-    chat.judge().await.unwrap();
+    chat.drain_and_check().await.unwrap();
 
     // Read the remaining messages from the restarted node.
     let position = cluster
@@ -108,7 +108,7 @@ async fn a_stream_resumes_on_other_nodes_while_the_leader_dies() {
         .await
         .unwrap();
     let seqs: Vec<u64> = reader.delivered.iter().map(|(seq, _)| *seq).collect();
-    each_once(&seqs, room.len() as u64).unwrap();
+    ensure_consecutive(&seqs, room.len() as u64).unwrap();
     assert_eq!(reader.delivered, room);
 }
 
@@ -147,7 +147,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
         let mut stream = open(&cluster, node, Call::get(format!("{PATH}?after=0"))).await;
         let mut of_node = Vec::new();
         for seq in 1..=last {
-            let event = stream.next_named("message", SOON).await.unwrap().unwrap();
+            let event = stream.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
             assert_eq!(seq_of(&event), seq, "node {node}");
             let id = event.id.clone().unwrap();
             let got = cluster
@@ -172,7 +172,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
             let id = &ids[0][seq as usize - 1];
             let call = Call::get(format!("{PATH}?after=0")).header("Last-Event-ID", id);
             let mut stream = open(&cluster, node, call).await;
-            let event = stream.next_named("message", SOON).await.unwrap().unwrap();
+            let event = stream.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
             assert_eq!(seq_of(&event), seq + 1, "after seq {seq} on node {node}");
         }
     }
@@ -187,7 +187,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
         .await
         .unwrap();
     for stream in &mut streams {
-        let event = stream.next_named("message", SOON).await.unwrap().unwrap();
+        let event = stream.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
         assert_eq!(seq_of(&event), last + 1);
         assert_eq!(event.data["text"], "the last");
     }
@@ -215,7 +215,7 @@ async fn a_stream_resumes_from_a_bookmark() {
         .await
         .unwrap();
     let mut resumed = open(&cluster, 3, resume_after(&bookmark.id)).await;
-    let event = resumed.next_named("message", SOON).await.unwrap().unwrap();
+    let event = resumed.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
     assert_eq!(event.data["text"], "after the bookmark");
 }
 

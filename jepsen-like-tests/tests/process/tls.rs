@@ -21,7 +21,7 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::{Chat, messages};
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// Creates certificates for the cluster's nodes in a new folder, and returns the folder.
 async fn certificates(cluster: &Cluster, name: &str) -> PathBuf {
@@ -32,7 +32,7 @@ async fn certificates(cluster: &Cluster, name: &str) -> PathBuf {
         .collect();
     let mut words = vec!["cert", "--dir", dir.to_str().unwrap()];
     words.extend(nodes.iter().map(String::as_str));
-    let made = cli::run(cluster.bare_cli(&words), SOON).await.unwrap();
+    let made = cli::run(cluster.bare_cli(&words), WAIT_LIMIT).await.unwrap();
     assert_eq!(made.code, Some(0), "{}", made.stderr);
     dir
 }
@@ -71,9 +71,9 @@ impl Nodes {
         match self.started.remove(&id) {
             Some(process) => {
                 process.signal(Signal::SIGTERM).unwrap();
-                process.wait_end(SOON).await.unwrap();
+                process.wait_exit(WAIT_LIMIT).await.unwrap();
             }
-            None => drop(self.cluster.terminate(id, SOON).await.unwrap()),
+            None => drop(self.cluster.terminate(id, WAIT_LIMIT).await.unwrap()),
         }
         let node = self.cluster.node(id);
         let file = |name: String| certs.join(name).display().to_string();
@@ -106,7 +106,7 @@ impl Nodes {
 
     async fn wait_ready(&self, http: &Http, id: u64, scheme: &str) {
         let url = format!("{scheme}://{}", self.cluster.node(id).address());
-        let ready = eventually("the node is ready", SOON, async || {
+        let ready = eventually("the node is ready", WAIT_LIMIT, async || {
             let answer = http.send(&url, Call::get("/readyz")).await;
             match answer.map_err(|error| error.to_string())? {
                 answer if answer.status == 200 => Ok(()),
@@ -124,7 +124,7 @@ async fn write(http: &Http, urls: &[String], stop: &AtomicBool) -> u64 {
     let mut number = 0;
     while !stop.load(Ordering::Relaxed) {
         let body = json!({ "text": format!("encrypted {number}"), "client_id": format!("n{number}") });
-        let sent = eventually("it is acknowledged", SOON, async || {
+        let sent = eventually("it is acknowledged", WAIT_LIMIT, async || {
             for url in urls {
                 match http.send(url, Call::post(messages("tls"), &body)).await {
                     Ok(answer) if matches!(answer.status, 200 | 201) => return Ok(()),
@@ -150,15 +150,15 @@ async fn a_running_cluster_changes_to_tls_node_by_node() {
     let mut nodes = Nodes::of(cluster.clone()).await;
 
     // First accept both TLS and plain connections, because clients and the other nodes do not use TLS yet.
-    let load = Load::everywhere(&chat, 4, 1);
+    let load = Load::on_all_nodes(&chat, 4, 1);
     for id in &ids {
         nodes.restart(*id, "http", &certs, *id, &["--tls-optional"]).await;
         nodes.wait_ready(&http, *id, "http").await;
         nodes.wait_ready(&http, *id, "https").await;
-        chat.wait_acknowledged(50, SOON).await.unwrap();
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     }
     load.stop().await.unwrap();
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 150, "too little happened: {verdict}");
 
     // Then accept only TLS. The clients have already switched.
@@ -172,7 +172,7 @@ async fn a_running_cluster_changes_to_tls_node_by_node() {
             nodes.restart(*id, "https", &certs, *id, &[]).await;
             nodes.wait_ready(&http, *id, "https").await;
         }
-        eventually("every node is known by its new URL", SOON, async || {
+        eventually("every node is known by its new URL", WAIT_LIMIT, async || {
             let answer = http.send(&urls[0], Call::get("/v1/cluster")).await;
             let listed = answer.map_err(|error| error.to_string())?.json();
             let listed = listed.map_err(|error| error.to_string())?.to_string();
@@ -214,7 +214,7 @@ async fn a_wrong_certificate_is_refused_and_a_hanging_certificate_file_does_not_
         (&others, 3, "unknown issuer", "does not trust the authority"),
     ] {
         nodes.restart(3, "https", certs, of, &[]).await;
-        eventually("both logs say why", SOON, async || {
+        eventually("both logs say why", WAIT_LIMIT, async || {
             let third = nodes.started[&3].log_tail(64 << 10);
             let rest: String = [1, 2].map(|id| cluster.node(id).process().log_tail(64 << 10)).concat();
             let said = third.contains(log_of_3) && rest.contains("refused a peer") && rest.contains(log_of_others);
@@ -231,7 +231,7 @@ async fn a_wrong_certificate_is_refused_and_a_hanging_certificate_file_does_not_
     let file = own.join("node-3.crt");
     std::fs::remove_file(&file).unwrap();
     mkfifo(&file, Mode::S_IRUSR | Mode::S_IWUSR).unwrap();
-    let _pipe = eventually("the node reads it", SOON, async || {
+    let _pipe = eventually("the node reads it", WAIT_LIMIT, async || {
         // This fails until the node has opened the pipe for reading.
         OpenOptions::new().write(true).custom_flags(O_NONBLOCK).open(&file)
     })
@@ -239,6 +239,6 @@ async fn a_wrong_certificate_is_refused_and_a_hanging_certificate_file_does_not_
     .unwrap();
     let third = &nodes.started[&3];
     third.signal(Signal::SIGTERM).unwrap();
-    let ended = third.wait_end(SOON).await.unwrap();
+    let ended = third.wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(ended.success(), "{ended}: {}", third.log_tail(4 << 10));
 }

@@ -9,15 +9,15 @@ use async_trait::async_trait;
 use futures::future::BoxFuture;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use quorate_torture::checker::{Checker, Judgement};
+use quorate_torture::checker::{Checker, Findings};
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::history::{self, Event};
-use quorate_torture::nemesis::{Begun, Fault};
+use quorate_torture::nemesis::{ActiveFault, Fault};
 use quorate_torture::run::outcome::Conclusion;
 use quorate_torture::run::settings::Settings;
 use quorate_torture::run::{self, Parts};
-use quorate_torture::workloads::{self, Stage, Workload};
+use quorate_torture::workloads::{self, RunContext, Workload};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use tokio::sync::watch;
@@ -39,7 +39,7 @@ impl Simple {
     async fn kill(cluster: &Cluster, id: u64) -> Result<()> {
         let node = cluster.node(id);
         node.process().signal(Signal::SIGKILL)?;
-        while node.process().runs() {
+        while node.process().is_running() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         Ok(())
@@ -57,7 +57,7 @@ impl Fault for Simple {
         }
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "for tests"
     }
 
@@ -68,7 +68,7 @@ impl Fault for Simple {
         }
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let simple = *self;
         let ids = cluster.ids();
         let node = ids[rng.random_range(0..ids.len())];
@@ -78,10 +78,10 @@ impl Fault for Simple {
             _ => cluster.network().isolate(node),
         }
         let cluster = cluster.clone();
-        Ok(Some(Begun {
+        Ok(Some(ActiveFault {
             what: format!("node {node}"),
             nodes: vec![node],
-            lasts: Duration::from_millis(500),
+            duration: Duration::from_millis(500),
             heal: Box::pin(async move {
                 match simple {
                     Self::Kill => cluster.restart(node),
@@ -120,7 +120,7 @@ async fn parts(workloads: Vec<Box<dyn Workload>>, faults: &[Simple]) -> Parts {
         workloads,
         faults: faults.iter().map(|fault| Box::new(*fault) as Box<dyn Fault>).collect(),
         heal_all: |_| Box::pin(std::future::ready(Ok(()))),
-        unexpected_ends: |_| Vec::new(),
+        unexpected_exits: |_| Vec::new(),
     }
 }
 
@@ -222,19 +222,19 @@ impl Workload for Doomed {
         "doomed"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "does nothing"
     }
 
-    async fn prepare(&self, _: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, _: &Arc<RunContext>) -> Result<()> {
         Ok(())
     }
 
-    fn clients(&self, _: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, _: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         vec![Box::pin(async { anyhow::bail!("an answer that breaks the contract") })]
     }
 
-    async fn drain(&self, _: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, _: &Arc<RunContext>) -> Result<()> {
         Ok(())
     }
 
@@ -250,14 +250,14 @@ impl Checker for AlwaysViolated {
         "finds"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "always finds something"
     }
 
-    fn check(&self, _: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, _: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         judgement.counts.insert("events", 1);
-        judgement.violation("something <b> is wrong (event 1)");
+        judgement.report_violation("something <b> is wrong (event 1)");
         Ok(judgement)
     }
 }
@@ -299,7 +299,7 @@ fn path(path: &Path) -> &str {
 
 async fn torture(args: &[&str]) -> cli::Output {
     let binary = PathBuf::from(env!("CARGO_BIN_EXE_torture"));
-    cli::run(cli::command(&binary, args), crate::SOON).await.unwrap()
+    cli::run(cli::command(&binary, args), crate::WAIT_LIMIT).await.unwrap()
 }
 
 /// Sends SIGINT to the whole process group, as a terminal does.
@@ -327,7 +327,7 @@ async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
     let history = folder.path().join("history.jsonl");
     wait_for_traffic(&history).await;
     killpg(group, Signal::SIGINT).unwrap();
-    let output = cli::finish(running, crate::SOON * 3).await.unwrap();
+    let output = cli::finish(running, crate::WAIT_LIMIT * 3).await.unwrap();
     assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
     assert!(
         output.stdout.contains("stopped before its 600 s were over"),
@@ -340,12 +340,14 @@ async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
 
 /// Waits until clients have written something.
 async fn wait_for_traffic(history: &Path) {
-    quorate_torture::wait::eventually("clients are at work", crate::SOON, async || {
-        match std::fs::metadata(history).map_or(0, |file| file.len()) {
+    quorate_torture::wait::eventually(
+        "clients are at work",
+        crate::WAIT_LIMIT,
+        async || match std::fs::metadata(history).map_or(0, |file| file.len()) {
             0..100_000 => Err("the history is short"),
             _ => Ok(()),
-        }
-    })
+        },
+    )
     .await
     .unwrap();
 }

@@ -12,7 +12,7 @@ use nix::unistd::mkfifo;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::wait::eventually;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_keeps_serving_while_its_log_is_not_read() {
@@ -21,14 +21,14 @@ async fn a_leader_keeps_serving_while_its_log_is_not_read() {
     cluster.create_room(1, "hall").await.unwrap();
     cluster.wait_writable(1, "hall").await.unwrap();
     let unread = 1;
-    cluster.terminate(unread, SOON).await.unwrap();
+    cluster.terminate(unread, WAIT_LIMIT).await.unwrap();
     let mut pipe = pipe_in_place_of_log(&cluster, unread).unwrap();
     cluster.restart(unread).unwrap();
     cluster.wait_ready(&[unread]).await.unwrap();
     assert_eq!(cluster.transfer(unread, Some(unread)).await.unwrap(), unread);
 
     // Each write logs some lines. If logging blocked, the writes would stop once the pipe is full.
-    eventually("lines are dropped", SOON, async || {
+    eventually("lines are dropped", WAIT_LIMIT, async || {
         cluster.wait_writable(unread, "hall").await?;
         let dropped = cluster.metric(unread, "quorate_stderr_lines_dropped_total").await?;
         ensure!(dropped > 0.0, "no line was dropped");
@@ -41,7 +41,7 @@ async fn a_leader_keeps_serving_while_its_log_is_not_read() {
 
     // Once the pipe is read again, the log reports the dropped lines.
     let mut lines = Vec::new();
-    eventually("the gap is reported", SOON, async || {
+    eventually("the gap is reported", WAIT_LIMIT, async || {
         read_available(&mut pipe, &mut lines);
         let told = String::from_utf8_lossy(&lines).contains("log lines were dropped");
         ensure!(told, "{} bytes do not say so", lines.len());
@@ -50,7 +50,7 @@ async fn a_leader_keeps_serving_while_its_log_is_not_read() {
     .await
     .unwrap();
 
-    let status = cluster.terminate(unread, SOON).await.unwrap();
+    let status = cluster.terminate(unread, WAIT_LIMIT).await.unwrap();
     assert_eq!(status.code(), Some(0), "{status}");
     let start = &lines[..lines.len().min(200)];
     assert!(
@@ -64,14 +64,14 @@ async fn a_leader_keeps_serving_while_its_log_is_not_read() {
 async fn a_failing_node_exits_even_if_its_log_is_not_read() {
     let cluster = Cluster::options().start().await.unwrap();
     let unread = 1;
-    cluster.terminate(unread, SOON).await.unwrap();
+    cluster.terminate(unread, WAIT_LIMIT).await.unwrap();
     let mut pipe = pipe_in_place_of_log(&cluster, unread).unwrap();
     let full = std::iter::repeat_with(|| pipe.write(&[b'.'; 4096])).find_map(Result::err);
     assert_eq!(full.unwrap().kind(), ErrorKind::WouldBlock);
 
     let _taken = TcpListener::bind(cluster.node(unread).address()).unwrap();
     cluster.restart(unread).unwrap();
-    let status = cluster.node(unread).process().wait_end(SOON).await.unwrap();
+    let status = cluster.node(unread).process().wait_exit(WAIT_LIMIT).await.unwrap();
     assert_eq!(status.code(), Some(1), "{status}");
 }
 

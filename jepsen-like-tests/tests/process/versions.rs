@@ -12,7 +12,7 @@ use quorate_torture::workload::Chat;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// A configuration file that all nodes read at start. It decides whether a starting node acts as an older or a newer
 /// build.
@@ -59,7 +59,7 @@ async fn assert_held_back_by(cluster: &Cluster, older: &[u64]) {
         "id": 9, "client_url": "http://127.9.9.9:9001", "peer_addr": "127.9.9.9:9002", "replaces": 2,
     });
     // Retry while a node is slow to respond, because the refusal then does not name its build.
-    let told = eventually("every node says what it supports", SOON, async || {
+    let told = eventually("every node says what it supports", WAIT_LIMIT, async || {
         let refused = cluster.send(1, Call::post("/v1/cluster/nodes", &body)).await;
         let told = refused.map_err(|error| error.to_string())?.to_string();
         if told.contains("does not answer") {
@@ -91,7 +91,7 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     let cluster = Arc::new(options.start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["harbour", "hall"]).await.unwrap();
     let load = Load::start(&chat, &cluster.ids(), 4, 1);
-    chat.wait_acknowledged(50, SOON).await.unwrap();
+    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     assert_held_back_by(&cluster, &[1, 2, 3]).await;
 
     build.newer();
@@ -99,18 +99,18 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     while let Some(id) = older.pop() {
         assert_eq!(versions(&cluster).await, [1, 1, 1]);
         chat.history.fault("upgrade", Some(id));
-        let status = cluster.terminate(id, SOON).await.unwrap();
+        let status = cluster.terminate(id, WAIT_LIMIT).await.unwrap();
         assert_eq!(status.code(), Some(0), "node {id}: {status}");
         cluster.restart(id).unwrap();
         cluster.wait_ready(&[id]).await.unwrap();
-        chat.wait_acknowledged(50, SOON).await.unwrap();
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
         if !older.is_empty() {
             cluster.leader().await.unwrap();
             assert_held_back_by(&cluster, &older).await;
         }
         assert_states_are_equal(&cluster).await;
     }
-    eventually("the version rises by itself", SOON, async || {
+    eventually("the version rises by itself", WAIT_LIMIT, async || {
         let versions = versions(&cluster).await;
         versions
             .iter()
@@ -126,23 +126,23 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     let leader = cluster.leader().await.unwrap();
     let back = cluster.others(leader)[0];
     chat.history.fault("downgrade", Some(back));
-    cluster.terminate(back, SOON).await.unwrap();
+    cluster.terminate(back, WAIT_LIMIT).await.unwrap();
     build.older();
     cluster.restart(back).unwrap();
     let node = cluster.node(back);
     let process = node.process();
-    let ended = process.wait_end(SOON).await.unwrap();
+    let ended = process.wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(!ended.success(), "{ended}");
     let told = process.log_tail(4 << 10);
     let why = format!("the cluster is at version {CLUSTER_VERSION}, this build supports 1 to 1: use a newer build");
     assert!(told.contains(&why), "{told}");
-    chat.wait_acknowledged(100, SOON).await.unwrap();
+    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
 
     build.newer();
     cluster.restart(back).unwrap();
     cluster.wait_ready(&[back]).await.unwrap();
     load.stop().await.unwrap();
     assert_states_are_equal(&cluster).await;
-    let verdict = chat.judge().await.unwrap();
+    let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
 }

@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context, Result, bail, ensure};
 use futures::{SinkExt, StreamExt};
 use quorate_torture::cluster::Cluster;
-use quorate_torture::wait::{Patience, eventually};
+use quorate_torture::wait::{Deadline, eventually};
 use quorate_torture::workload::whole_room;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// The number of messages that each client sends.
 const MESSAGES: usize = 400;
@@ -43,14 +43,14 @@ struct Seen {
 impl Client {
     async fn run(self) -> Result<Seen> {
         let mut seen = Seen::default();
-        let mut patience = Patience::new("a socket opens", SOON);
+        let mut patience = Deadline::new("a socket opens", WAIT_LIMIT);
         let mut left: BTreeSet<usize> = (0..MESSAGES).collect();
         while !left.is_empty() {
             let node = self.nodes[seen.connections % self.nodes.len()];
             seen.connections += 1;
             match open(&self.cluster, node).await {
                 Ok(stream) => {
-                    patience = Patience::new("a socket opens", SOON);
+                    patience = Deadline::new("a socket opens", WAIT_LIMIT);
                     self.send_remaining(stream, &mut left, &mut seen).await?;
                 }
                 // Skip a dead node.
@@ -84,7 +84,7 @@ impl Client {
             if left.is_empty() {
                 return Ok(());
             }
-            let text = match tokio::time::timeout(SOON, stream.next())
+            let text = match tokio::time::timeout(WAIT_LIMIT, stream.next())
                 .await
                 .context("no frame arrived")?
             {
@@ -153,7 +153,7 @@ async fn a_killed_leader_loses_and_doubles_nothing_and_the_other_sockets_stay() 
         0..300 => Err("not enough is acknowledged"),
         _ => Ok(()),
     };
-    eventually("sends before the fault", SOON, far).await.unwrap();
+    eventually("sends before the fault", WAIT_LIMIT, far).await.unwrap();
     cluster.kill(leader).await.unwrap();
     let before = acknowledged.load(Ordering::Relaxed);
     assert!(before < 4 * MESSAGES as u64, "all was sent before the leader died");
@@ -199,7 +199,10 @@ async fn a_terminated_node_responds_to_pending_sends_and_closes_the_socket() {
             }
         }
     };
-    let (status, code) = tokio::join!(cluster.terminate(node, SOON), tokio::time::timeout(SOON, receive));
+    let (status, code) = tokio::join!(
+        cluster.terminate(node, WAIT_LIMIT),
+        tokio::time::timeout(WAIT_LIMIT, receive)
+    );
     assert_eq!(status.unwrap().code(), Some(0));
     assert_eq!(code.unwrap(), 1001);
     // The node applied no send without responding to it. Frames that it never read were not applied.

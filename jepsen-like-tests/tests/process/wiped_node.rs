@@ -9,7 +9,7 @@ use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::json;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wiped_node_is_refused_and_does_not_count() {
@@ -22,7 +22,7 @@ async fn a_wiped_node_is_refused_and_does_not_count() {
     cluster.kill(wiped).await.unwrap();
     cluster.wipe(wiped).unwrap();
     cluster.restart(wiped).unwrap();
-    let told = eventually("the wiped node says that it is refused", SOON, async || {
+    let told = eventually("the wiped node says that it is refused", WAIT_LIMIT, async || {
         let log = cluster.node(wiped).process().log_tail(64 << 10);
         if let Some(status) = cluster.node(wiped).process().ended() {
             assert!(!status.success(), "the node must exit with an error: {status}");
@@ -46,7 +46,7 @@ async fn a_wiped_node_is_refused_and_does_not_count() {
 
     // With the other follower gone, only the wiped one is left: no majority, so nothing commits.
     cluster.kill(whole).await.unwrap();
-    if !cluster.node(wiped).process().runs() {
+    if !cluster.node(wiped).process().is_running() {
         // Restart it, as a service manager would.
         cluster.restart(wiped).unwrap();
     }

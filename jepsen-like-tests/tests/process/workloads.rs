@@ -10,13 +10,13 @@ use quorate_torture::checker::bank::{self, Bank as BankChecker};
 use quorate_torture::checker::consumers::{self, Consumers as ConsumerChecker};
 use quorate_torture::checker::feeds::{self, Feeds as FeedChecker};
 use quorate_torture::checker::files::{self, Files as FileChecker};
-use quorate_torture::checker::locks::{ACQUIRE, LOOK, LockChecker, RENEW};
+use quorate_torture::checker::locks::{ACQUIRE, LockChecker, READ, RENEW};
 use quorate_torture::checker::register::{self, RegisterChecker};
 use quorate_torture::checker::sessions::{self, Sessions as SessionChecker};
 use quorate_torture::checker::streams::{self, Streams as StreamChecker};
 use quorate_torture::checker::updates::{ADD, Updates};
 use quorate_torture::checker::windows::Windows;
-use quorate_torture::checker::{Checker, Judgement};
+use quorate_torture::checker::{Checker, Findings};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::history::{Event, History, Kind};
 use quorate_torture::wait::eventually;
@@ -28,11 +28,11 @@ use quorate_torture::workloads::locks::{Locks, UnfencedLocks};
 use quorate_torture::workloads::register::Registers;
 use quorate_torture::workloads::sessions::Sessions;
 use quorate_torture::workloads::streams::Streams;
-use quorate_torture::workloads::{Stage, Workload};
+use quorate_torture::workloads::{RunContext, Workload};
 use serde_json::Value;
 use tokio::task::JoinSet;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// The number of leaders to kill or pause, alternately, unless `QUORATE_TEST_FAULTS` overrides it.
 const FAULTS: u64 = 2;
@@ -42,13 +42,15 @@ const HISTORIES: &str = "QUORATE_TEST_HISTORIES";
 /// The history of a run and the checkers' results.
 struct Run {
     events: Vec<Event>,
-    judgements: Vec<(&'static str, Judgement)>,
+    judgements: Vec<(&'static str, Findings)>,
 }
 
 impl Run {
-    fn judgement(&self, checker: &str) -> &Judgement {
+    fn judgement(&self, checker: &str) -> &Findings {
         let found = self.judgements.iter().find(|(name, _)| *name == checker);
-        &found.unwrap_or_else(|| panic!("the workload has no checker {checker}")).1
+        &found
+            .unwrap_or_else(|| panic!("the workload has no checker {checker}"))
+            .1
     }
 
     fn assert_no_violations(&self) {
@@ -71,9 +73,9 @@ impl Run {
 
 /// Runs the workload while leaders are killed and paused. Continues until `enough` accepts the history.
 async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Result<Run> {
-    let cluster = Arc::new(Cluster::options().receiver(workload.receives()).start().await?);
+    let cluster = Arc::new(Cluster::options().receiver(workload.needs_receiver()).start().await?);
     let history = Arc::new(History::to_file(&cluster.folder().join("history.jsonl"))?);
-    let stage = Stage::new(cluster.clone(), history.clone(), 1);
+    let stage = RunContext::new(cluster.clone(), history.clone(), 1);
     workload.prepare(&stage).await?;
     let mut clients: JoinSet<Result<()>> = workload.clients(&stage).into_iter().collect();
     let faults: u64 = std::env::var("QUORATE_TEST_FAULTS").map_or(FAULTS, |text| text.parse().unwrap());
@@ -140,7 +142,7 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
 /// Waits until about `more` further operations have completed. Each operation records two events.
 async fn wait_for_completions(history: &History, more: usize) -> Result<()> {
     let goal = history.events().len() + 2 * more;
-    eventually("operations end", SOON, async || match history.events().len() {
+    eventually("operations end", WAIT_LIMIT, async || match history.events().len() {
         now if now >= goal => Ok(()),
         now => Err(format!("{now} of {goal} events")),
     })
@@ -169,7 +171,9 @@ async fn sessions_never_read_older_state_while_leaders_die() {
     for what in ["reads", "acknowledged writes", "hops to another node"] {
         assert!(judgement.counts[what] >= 50, "{what}: {judgement:?}");
     }
-    run.assert_found(&[&SessionChecker], |events| make_read_stale(events, sessions::READ, true));
+    run.assert_found(&[&SessionChecker], |events| {
+        make_read_stale(events, sessions::READ, true)
+    });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -243,7 +247,7 @@ async fn uploads_stay_whole_while_leaders_die() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn locks_have_one_holder_and_fenced_counters_lose_nothing_while_leaders_die() {
-    let enough = |events: &[Event]| [ACQUIRE, RENEW, ADD, LOOK].iter().all(|f| count(events, f) >= 20);
+    let enough = |events: &[Event]| [ACQUIRE, RENEW, ADD, READ].iter().all(|f| count(events, f) >= 20);
     let run = run(&Locks, enough).await.unwrap();
     run.assert_no_violations();
     let locks = run.judgement("locks");
@@ -282,7 +286,7 @@ async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
     let run = run(&Consumers::default(), enough).await.unwrap();
     run.assert_no_violations();
     let judgement = run.judgement("consumers");
-    for what in ConsumerChecker.needs() {
+    for what in ConsumerChecker.required_counts() {
         assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
     }
     // Pretend that the receiver refused every delivery of a room's first message.

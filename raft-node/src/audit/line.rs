@@ -3,13 +3,13 @@
 
 use jiff::Timestamp;
 use quorate_api::code_name;
-use quorate_state_machine::audit::{About, End, Field, Origin, Person, Record};
+use quorate_state_machine::audit::{Actor, AuditDetail, AuditResult, Field, Origin, Record};
 use quorate_state_machine::{Position, UserId};
 
 use crate::clock::wall_ms;
 
 /// The prefix of every line.
-pub(super) const BEGINNING: &[u8] = b"{\"time\":\"";
+pub(super) const PREFIX: &[u8] = b"{\"time\":\"";
 
 /// A JSON object whose fields are written in the order in which they are added.
 struct Line<'a> {
@@ -69,14 +69,14 @@ pub(super) fn record(out: &mut Vec<u8>, position: Position, at_ms: u64, record: 
         line.put("time", time(at_ms));
         line.put("event", deed.name());
         match end {
-            End::Done => line.put("outcome", "done"),
-            End::Begun => line.put("outcome", "begun"),
-            End::Refused(code) => {
+            AuditResult::Done => line.put("outcome", "done"),
+            AuditResult::Begun => line.put("outcome", "begun"),
+            AuditResult::Refused(code) => {
                 line.put("outcome", "refused");
                 line.put("code", code_name(*code));
             }
         }
-        if let Some(Person { id, name, role }) = by {
+        if let Some(Actor { id, name, role }) = by {
             line.put("user", name);
             line.put("user_id", id.0);
             line.put("role", if *id == UserId::ROOT { "root" } else { role.word() });
@@ -90,7 +90,7 @@ pub(super) fn record(out: &mut Vec<u8>, position: Position, at_ms: u64, record: 
         if let Some(address) = address {
             line.put("address", address);
         }
-        about.iter().for_each(|about| particular(line, about));
+        about.iter().for_each(|about| put_detail(line, about));
         if *times != 1 {
             line.put("times", times);
         }
@@ -104,29 +104,29 @@ pub(super) fn record(out: &mut Vec<u8>, position: Position, at_ms: u64, record: 
     });
 }
 
-fn particular(line: &mut Line<'_>, about: &About) {
+fn put_detail(line: &mut Line<'_>, about: &AuditDetail) {
     match about {
-        About::Room(room) => line.put("room", room),
-        About::Message(seq) => line.put("seq", seq.0),
-        About::User(user) => line.put("target", user),
-        About::UserId(id) => line.put("target_id", id.0),
-        About::NewName(name) => line.put("new_name", name),
-        About::UserRole(role) => line.put("new_role", role.word()),
-        About::RoomRole(role) => line.put("new_role", role.word()),
-        About::Fields(fields) => line.put(
+        AuditDetail::Room(room) => line.put("room", room),
+        AuditDetail::Message(seq) => line.put("seq", seq.0),
+        AuditDetail::User(user) => line.put("target", user),
+        AuditDetail::UserId(id) => line.put("target_id", id.0),
+        AuditDetail::NewName(name) => line.put("new_name", name),
+        AuditDetail::UserRole(role) => line.put("new_role", role.word()),
+        AuditDetail::RoomRole(role) => line.put("new_role", role.word()),
+        AuditDetail::Fields(fields) => line.put(
             "fields",
             fields.iter().map(|field| Field::name(*field)).collect::<Vec<_>>(),
         ),
-        About::Session(session) => line.put("session", session.0),
-        About::Report(report) => line.put("report", report.0),
-        About::Identity(identity) => {
+        AuditDetail::Session(session) => line.put("session", session.0),
+        AuditDetail::Report(report) => line.put("report", report.0),
+        AuditDetail::Identity(identity) => {
             line.put("issuer", &identity.issuer);
             line.put("subject", &identity.subject);
         }
-        About::Node(node) => line.put("target_node", node),
-        About::Replaces(node) => line.put("replaces", node),
-        About::Lock(lock) => line.put("lock", lock),
-        About::Name(name) => line.put("name", name),
+        AuditDetail::Node(node) => line.put("target_node", node),
+        AuditDetail::Replaces(node) => line.put("replaces", node),
+        AuditDetail::Lock(lock) => line.put("lock", lock),
+        AuditDetail::Name(name) => line.put("name", name),
     }
 }
 
@@ -142,24 +142,24 @@ fn time(ms: u64) -> String {
 /// Returns the position in a line, or `None` if it is not a complete audit line.
 pub(super) fn position_of(line: &[u8]) -> Option<Position> {
     #[derive(serde::Deserialize)]
-    struct Said {
+    struct PositionField {
         position: String,
     }
-    let Said { position } = serde_json::from_slice(line).ok()?;
+    let PositionField { position } = serde_json::from_slice(line).ok()?;
     position.parse().ok()
 }
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::audit::Deed;
+    use quorate_state_machine::audit::AuditAction;
     use quorate_state_machine::{Code, Epoch, Revision, SpaceId, UserRole};
 
     use super::*;
 
     #[test]
-    fn lines_are_as_programs_know_them() {
+    fn line_format_is_stable() {
         let position = Position::after(Epoch(1), SpaceId::MAIN, Revision(907));
-        let by = Person {
+        let by = Actor {
             id: UserId(7),
             name: "ada \"x\"".to_owned(),
             role: UserRole::Admin,
@@ -167,21 +167,21 @@ mod tests {
         let mut done = Record {
             by: Some(by),
             origin: Origin::read("r-1 2 192.0.2.1"),
-            deed: Deed::DeleteRoom,
-            about: vec![About::Room("tea".to_owned())],
-            end: End::Done,
+            deed: AuditAction::DeleteRoom,
+            about: vec![AuditDetail::Room("tea".to_owned())],
+            end: AuditResult::Done,
             times: 1,
         };
         let mut out = Vec::new();
         record(&mut out, position, 1_700_000_000_007, &done);
         assert_eq!(position_of(&out), Some(position));
-        assert!(out.starts_with(BEGINNING) && started(1, position).starts_with(BEGINNING));
+        assert!(out.starts_with(PREFIX) && started(1, position).starts_with(PREFIX));
         done = Record {
             by: None,
             origin: Origin::read("r-2 1 2001:db8::1"),
-            deed: Deed::SignIn,
-            about: vec![About::Fields(vec![Field::Email])],
-            end: End::Refused(Code::Unauthenticated),
+            deed: AuditAction::SignIn,
+            about: vec![AuditDetail::Fields(vec![Field::Email])],
+            end: AuditResult::Refused(Code::Unauthenticated),
             times: 3,
         };
         let inside = Position { index: 1, ..position };

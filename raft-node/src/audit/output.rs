@@ -76,8 +76,8 @@ impl Output {
                 )
             }
             Target::File(path) => {
-                let mut sink = Sink::of(path)?;
-                let last = sink.last(path)?;
+                let mut sink = Sink::open(path)?;
+                let last = sink.last_position(path)?;
                 (sink, last)
             }
         };
@@ -101,7 +101,7 @@ impl Output {
     }
 
     /// Returns the position in the last line that the file had when it was opened.
-    pub(super) fn last(&self) -> Option<Position> {
+    pub(super) fn last_position(&self) -> Option<Position> {
         self.last
     }
 
@@ -136,7 +136,7 @@ struct Sink {
 }
 
 impl Sink {
-    fn of(path: &Path) -> anyhow::Result<Self> {
+    fn open(path: &Path) -> anyhow::Result<Self> {
         let shown = path.display();
         if path.metadata().is_ok_and(|found| !found.is_file()) {
             bail!("audit: {shown} is not a plain file; `--audit -` writes to standard output");
@@ -153,9 +153,11 @@ impl Sink {
 
     /// Returns the position in the file's last line. An incomplete line from a crash is removed, and will be written
     /// again. A file that is not an audit log causes an error and is left unchanged.
-    fn last(&mut self, path: &Path) -> anyhow::Result<Option<Position>> {
+    fn last_position(&mut self, path: &Path) -> anyhow::Result<Option<Position>> {
         let shown = path.display();
-        let (start, end) = self.end().with_context(|| format!("audit: failed to read {shown}"))?;
+        let (start, end) = self
+            .read_tail()
+            .with_context(|| format!("audit: failed to read {shown}"))?;
         let whole = end
             .iter()
             .rposition(|byte| *byte == b'\n')
@@ -163,7 +165,7 @@ impl Sink {
         let (lines, torn) = end.split_at(whole);
         let last = lines.split(|byte| *byte == b'\n').rev().find_map(line::position_of);
         let is_new =
-            lines.trim_ascii().is_empty() && (torn.starts_with(line::BEGINNING) || line::BEGINNING.starts_with(torn));
+            lines.trim_ascii().is_empty() && (torn.starts_with(line::PREFIX) || line::PREFIX.starts_with(torn));
         if last.is_none() && !is_new {
             bail!("audit: {shown} is not an audit log: choose another file, or move this one away");
         }
@@ -176,7 +178,7 @@ impl Sink {
     }
 
     /// Returns an offset near the end of the file, and the bytes from there on.
-    fn end(&mut self) -> io::Result<(u64, Vec<u8>)> {
+    fn read_tail(&mut self) -> io::Result<(u64, Vec<u8>)> {
         let start = self.file.metadata()?.len().saturating_sub(LINE_BYTES_MAX);
         let mut end = Vec::new();
         self.file.seek(SeekFrom::Start(start))?;
@@ -189,7 +191,7 @@ impl Sink {
         let (mut written, mut has_failed) = (0, false);
         while written < lines.len() {
             if written == 0 || lines[written - 1] == b'\n' {
-                self.follow();
+                self.reopen_if_rotated();
             }
             let error = match self.file.write(&lines[written..]) {
                 Ok(0) => io::ErrorKind::WriteZero.into(),
@@ -212,7 +214,7 @@ impl Sink {
     }
 
     /// Opens a new file if the old one was moved away, for example by logrotate.
-    fn follow(&mut self) {
+    fn reopen_if_rotated(&mut self) {
         let Some(path) = &self.path else { return };
         let is_same = |found: &std::fs::Metadata| {
             let own = self.file.metadata();
@@ -261,12 +263,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_says_how_far_it_is_and_is_followed_when_it_is_moved() {
+    async fn output_resumes_at_the_last_line_and_survives_rotation() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("audit.jsonl");
         let target = Target::File(path.clone());
         let mut output = Output::open(&target).unwrap();
-        assert_eq!(output.last(), None);
+        assert_eq!(output.last_position(), None);
         output.write([said(1), said(2)].concat()).await;
         let error = Output::open(&target).err().expect("the file is in use");
         assert!(error.to_string().contains("another node"), "{error}");
@@ -300,17 +302,19 @@ mod tests {
             }
             thread::yield_now();
         };
-        assert_eq!(output.last().unwrap().revision, Revision(3));
+        assert_eq!(output.last_position().unwrap().revision, Revision(3));
         assert_eq!(std::fs::read(&path).unwrap().len(), whole);
     }
 
     #[test]
-    fn a_file_of_something_else_stays_as_it_is() {
+    fn a_file_that_is_not_an_audit_log_is_left_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("notes.txt");
         for text in ["a\nb", "not whole", "{\"time\":\"now\"}\n{\"time\":\"n", "{}"] {
             std::fs::write(&path, text).unwrap();
-            let error = Output::open(&Target::File(path.clone())).err().expect("not an audit log");
+            let error = Output::open(&Target::File(path.clone()))
+                .err()
+                .expect("not an audit log");
             assert!(error.to_string().contains("not an audit log"), "{error}");
             assert_eq!(std::fs::read_to_string(&path).unwrap(), text);
         }
@@ -318,13 +322,13 @@ mod tests {
         for length in [0, 3, 30] {
             let path = dir.path().join(format!("{length}.jsonl"));
             std::fs::write(&path, &said(1)[..length]).unwrap();
-            assert_eq!(Output::open(&Target::File(path.clone())).unwrap().last(), None);
+            assert_eq!(Output::open(&Target::File(path.clone())).unwrap().last_position(), None);
             assert!(std::fs::read(&path).unwrap().is_empty());
         }
     }
 
     #[test]
-    fn only_files_are_taken_for_files() {
+    fn the_target_must_be_a_regular_file() {
         let dir = tempfile::tempdir().unwrap();
         let said = |path: &Path| Output::open(&Target::File(path.to_owned())).err().unwrap().to_string();
         assert!(said(dir.path()).contains("not a plain file"));

@@ -7,12 +7,12 @@ use crate::quorum::has_quorum;
 use crate::types::{Member, StoredMembership};
 
 /// The voters and all nodes of a membership. Nodes that are not voters are learners.
-pub(crate) struct Standing {
+pub(crate) struct MemberSet {
     pub(super) voters: BTreeSet<u64>,
     pub(crate) nodes: BTreeMap<u64, Member>,
 }
 
-impl Standing {
+impl MemberSet {
     pub(super) fn of(membership: &StoredMembership) -> Self {
         Self {
             voters: membership.voter_ids().collect(),
@@ -36,7 +36,7 @@ pub(super) fn is_joint(membership: &StoredMembership) -> bool {
 
 /// Refuses a change unless a majority of the voters is alive both before and after it. The added node counts as alive.
 pub(super) fn check_quorum_with(
-    standing: &Standing,
+    standing: &MemberSet,
     alive: &BTreeSet<u64>,
     added: Option<u64>,
     removed: Option<u64>,

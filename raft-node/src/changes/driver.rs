@@ -9,9 +9,9 @@ use openraft::async_runtime::WatchReceiver;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout};
 
-use super::decisions::{Standing, check_quorum_with, is_joint};
+use super::decisions::{MemberSet, check_quorum_with, is_joint};
 use super::shown::{Pending, change};
-use super::{COMMIT_TIMEOUT, LOOK_EVERY};
+use super::{COMMIT_TIMEOUT, POLL_INTERVAL};
 use crate::config::InitialMember;
 use crate::node::NodeCore;
 use crate::peers::Purpose;
@@ -23,14 +23,14 @@ use crate::types::Member;
 
 /// How long the leader tries to reach a node that is being added. After that, the node was probably never started or
 /// its address is wrong.
-const CONTACT_WITHIN: Duration = Duration::from_secs(600);
+const CONTACT_TIMEOUT: Duration = Duration::from_secs(600);
 /// A learner counts as caught up if it lacks at most this many entries. Fetching them takes only a moment.
 const CAUGHT_UP_ENTRIES: u64 = 256;
 
 impl<S: StateStore> NodeCore<S> {
     /// Takes the next step of a change, if there is one and it can be taken.
     async fn next_step(&self) {
-        let Ok(_turn) = self.changes.turn.try_lock() else {
+        let Ok(_turn) = self.changes.membership_lock.try_lock() else {
             return;
         };
         let metrics = self.raft.server_metrics();
@@ -53,21 +53,21 @@ impl<S: StateStore> NodeCore<S> {
             }
             return;
         }
-        let standing = Standing::of(&effective);
-        if self.changes.forget_pending(&standing) {
+        let standing = MemberSet::of(&effective);
+        if self.changes.clear_pending_if_member(&standing) {
             self.book.set_candidate(None);
         }
         if let Some((id, member)) = standing.learner() {
             self.promote(&standing, id, member.replaces).await;
             return;
         }
-        let pending = self.changes.shown().pending.clone();
+        let pending = self.changes.progress().pending.clone();
         if let Some(pending) = pending {
             self.contact_node(pending).await;
         }
     }
 
-    async fn promote(&self, standing: &Standing, id: u64, replaces: Option<u64>) {
+    async fn promote(&self, standing: &MemberSet, id: u64, replaces: Option<u64>) {
         let replaces = replaces.filter(|old| standing.voters.contains(old));
         let caught_up = {
             let metrics = self.raft.metrics();
@@ -95,7 +95,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         if replaces == Some(self.book.id) {
             // This node is the one being replaced, so let the next leader make the change.
-            if let Err(error) = self.transfer_here(None).await {
+            if let Err(error) = self.transfer_as_leader(None).await {
                 tracing::warn!(
                     ?error,
                     "failed to hand leadership over, which is needed to replace this node"
@@ -109,16 +109,17 @@ impl<S: StateStore> NodeCore<S> {
             None => add,
         };
         match self.commit_change(change_of_voters).await {
-            Ok(()) => self
-                .changes
-                .end(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned())),
+            Ok(()) => {
+                self.changes
+                    .record_finished(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned()))
+            }
             Err(error) => tracing::warn!(node = id, ?error, "failed to make a learner a voter"),
         }
     }
 
     async fn contact_node(&self, pending: Pending) {
         let id = pending.node.id;
-        let outcome = match self.learn_who_it_is(&pending).await {
+        let outcome = match self.identify_new_node(&pending).await {
             Ok(member) => match timeout(COMMIT_TIMEOUT, self.raft.add_learner(id, member, false)).await {
                 Ok(Ok(_)) => {
                     tracing::info!(node = id, "a node was made a learner");
@@ -127,12 +128,14 @@ impl<S: StateStore> NodeCore<S> {
                 Ok(Err(error)) => Some((ChangeStep::Contacting, format!("failed to make it a learner: {error}"))),
                 Err(_) => Some((ChangeStep::Contacting, "no majority confirmed it in time".to_owned())),
             },
-            Err(Contact::Later(reason)) if pending.since.elapsed() < CONTACT_WITHIN => {
+            Err(ContactError::Retryable(reason)) if pending.since.elapsed() < CONTACT_TIMEOUT => {
                 Some((ChangeStep::Contacting, reason))
             }
-            Err(Contact::Later(reason) | Contact::Never(reason)) => Some((ChangeStep::Failed, reason)),
+            Err(ContactError::Retryable(reason) | ContactError::Permanent(reason)) => {
+                Some((ChangeStep::Failed, reason))
+            }
         };
-        let mut shown = self.changes.shown();
+        let mut shown = self.changes.progress();
         // The change may have been cancelled in the meantime.
         if shown.pending.as_ref().is_none_or(|now| now.node != pending.node) {
             return;
@@ -148,13 +151,13 @@ impl<S: StateStore> NodeCore<S> {
                 drop(shown);
                 self.book.set_candidate(None);
                 if let Some((step, detail)) = ended {
-                    self.changes.end(pending.change(step, detail));
+                    self.changes.record_finished(pending.change(step, detail));
                 }
             }
         }
     }
 
-    async fn learn_who_it_is(&self, pending: &Pending) -> Result<Member, Contact> {
+    async fn identify_new_node(&self, pending: &Pending) -> Result<Member, ContactError> {
         let InitialMember {
             id,
             peer_addr,
@@ -162,7 +165,7 @@ impl<S: StateStore> NodeCore<S> {
         } = pending.node.clone();
         let connection = Connection::dial(peer_addr.clone(), &self.pool, id, Purpose::Bootstrap, DIAL_TIMEOUT)
             .await
-            .map_err(|error| Contact::Later(error.to_string()))?;
+            .map_err(|error| ContactError::Retryable(error.to_string()))?;
         let greeted = &connection.greeted;
         // A node that an earlier leader began to add already has entries and a vote. They belong to this cluster's log,
         // so keeping them is correct, as for any server, and losing them would not be. A node learns the cluster id
@@ -170,22 +173,24 @@ impl<S: StateStore> NodeCore<S> {
         // before this point.
         let is_of_this_cluster = greeted.cluster_id.is_some() && greeted.cluster_id == self.book.cluster_id();
         if !greeted.empty && !is_of_this_cluster {
-            return Err(Contact::Never(
+            return Err(ContactError::Permanent(
                 "the node's data directory is not empty: start it with an empty one".to_owned(),
             ));
         }
         let members = self.book.members();
         if members.values().any(|member| member.store_id == greeted.store_id) {
-            return Err(Contact::Never("another member has the same store id".to_owned()));
+            return Err(ContactError::Permanent(
+                "another member has the same store id".to_owned(),
+            ));
         }
         let status = match connection.call(Request::Status, DIAL_TIMEOUT).await {
             Ok(Reply::Status(status)) => status,
-            Ok(other) => return Err(Contact::Later(format!("unexpected reply {other:?}"))),
-            Err(error) => return Err(Contact::Later(error.to_string())),
+            Ok(other) => return Err(ContactError::Retryable(format!("unexpected reply {other:?}"))),
+            Err(error) => return Err(ContactError::Retryable(error.to_string())),
         };
         // The cluster version cannot rise in the meantime, because this change holds the membership lock.
         let supported = status.versions.check(self.applied.borrow().version);
-        supported.map_err(|unsupported| Contact::Never(unsupported.of_node(id)))?;
+        supported.map_err(|unsupported| ContactError::Permanent(unsupported.of_node(id)))?;
         Ok(Member {
             peer_addr,
             client_url,
@@ -195,23 +200,23 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     fn drop_pending(&self) {
-        let pending = self.changes.shown().pending.take();
+        let pending = self.changes.progress().pending.take();
         if let Some(pending) = pending {
             self.book.set_candidate(None);
             let reason = "this node is no longer the leader: try again".to_owned();
-            self.changes.end(pending.change(ChangeStep::Failed, reason));
+            self.changes.record_finished(pending.change(ChangeStep::Failed, reason));
         }
     }
 }
 
-enum Contact {
-    Later(String),
-    Never(String),
+enum ContactError {
+    Retryable(String),
+    Permanent(String),
 }
 
 /// Drives membership changes while this node leads. Also reports this node's addresses to the leader if they differ
 /// from those in the log.
-pub async fn keep_membership<S: StateStore>(core: Arc<NodeCore<S>>, own: InitialMember) {
+pub async fn drive_membership_changes<S: StateStore>(core: Arc<NodeCore<S>>, own: InitialMember) {
     let mut metrics = core.raft.server_metrics();
     let mut asked_to_move = None::<Instant>;
     loop {
@@ -224,7 +229,7 @@ pub async fn keep_membership<S: StateStore>(core: Arc<NodeCore<S>>, own: Initial
                 learners || is_joint(membership),
             )
         };
-        let has_work = has_work || core.changes.shown().pending.is_some();
+        let has_work = has_work || core.changes.progress().pending.is_some();
         if leads && has_work {
             core.next_step().await;
         }
@@ -238,10 +243,10 @@ pub async fn keep_membership<S: StateStore>(core: Arc<NodeCore<S>>, own: Initial
             .is_some_and(|member| (&member.peer_addr, &member.client_url) != (&own.peer_addr, &own.client_url));
         if moved && asked_to_move.is_none_or(|at| at.elapsed() >= Duration::from_secs(1)) {
             asked_to_move = Some(Instant::now());
-            core.tell_where_we_are(&own).await;
+            core.report_own_address(&own).await;
         }
         let pause = if (leads && has_work) || moved {
-            LOOK_EVERY
+            POLL_INTERVAL
         } else {
             Duration::from_secs(5)
         };

@@ -6,26 +6,26 @@ use std::sync::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::decisions::Standing;
+use super::decisions::MemberSet;
 use crate::config::InitialMember;
 use crate::peers::admin::{Change, ChangeKind, ChangeStep};
 
 /// The number of finished changes that are kept for status reports.
-const SHOWN_MAX: usize = 16;
+const FINISHED_MAX: usize = 16;
 #[derive(Default)]
 pub struct Changes {
     /// The membership lock. A task holds it for as long as it changes the membership.
-    pub(super) turn: tokio::sync::Mutex<()>,
+    pub(super) membership_lock: tokio::sync::Mutex<()>,
     /// The lock is held only briefly, never across an await.
-    pub(super) shown: Mutex<Shown>,
+    pub(super) progress: Mutex<ChangeProgress>,
     pub(super) wake: Notify,
 }
 
 #[derive(Default)]
-pub(super) struct Shown {
+pub(super) struct ChangeProgress {
     pub(super) pending: Option<Pending>,
     pub(super) removing: Option<u64>,
-    /// Finished changes, oldest first. At most `SHOWN_MAX` are kept.
+    /// Finished changes, oldest first. At most `FINISHED_MAX` are kept.
     pub(super) ended: VecDeque<Change>,
 }
 
@@ -71,46 +71,46 @@ pub(super) fn removal(node: u64, step: ChangeStep, detail: &str) -> Change {
 
 impl Changes {
     /// Takes the membership lock, which blocks other changes. Returns `None` if another change holds it.
-    pub(crate) fn try_turn(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
-        self.turn.try_lock().ok()
+    pub(crate) fn try_lock_membership(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
+        self.membership_lock.try_lock().ok()
     }
 
-    pub(super) fn shown(&self) -> MutexGuard<'_, Shown> {
-        self.shown.lock().expect("no panic while the lock is held")
+    pub(super) fn progress(&self) -> MutexGuard<'_, ChangeProgress> {
+        self.progress.lock().expect("no panic while the lock is held")
     }
 
     /// Clears the pending node if it is already a member, and returns whether it did. That happens when the node's
     /// entry commits after the leader has stopped waiting for it.
-    pub(super) fn forget_pending(&self, standing: &Standing) -> bool {
-        let mut shown = self.shown();
+    pub(super) fn clear_pending_if_member(&self, standing: &MemberSet) -> bool {
+        let mut shown = self.progress();
         let forgotten = shown
             .pending
             .take_if(|pending| standing.nodes.contains_key(&pending.node.id));
         forgotten.is_some()
     }
 
-    pub(super) fn end(&self, change: Change) {
+    pub(super) fn record_finished(&self, change: Change) {
         tracing::info!(kind = ?change.kind, node = change.node, step = ?change.step, detail = %change.detail, "a change of the membership ended");
-        let mut shown = self.shown();
+        let mut shown = self.progress();
         shown.ended.push_back(change);
-        if shown.ended.len() > SHOWN_MAX {
+        if shown.ended.len() > FINISHED_MAX {
             shown.ended.pop_front();
         }
     }
 }
 
 /// A guard that reports a removal as running. Dropping it ends the report, also if the request is cancelled.
-pub(super) struct Removing<'a>(&'a Changes);
+pub(super) struct RemovalGuard<'a>(&'a Changes);
 
-impl<'a> Removing<'a> {
+impl<'a> RemovalGuard<'a> {
     pub(super) fn of(changes: &'a Changes, id: u64) -> Self {
-        changes.shown().removing = Some(id);
+        changes.progress().removing = Some(id);
         Self(changes)
     }
 }
 
-impl Drop for Removing<'_> {
+impl Drop for RemovalGuard<'_> {
     fn drop(&mut self) {
-        self.0.shown().removing = None;
+        self.0.progress().removing = None;
     }
 }

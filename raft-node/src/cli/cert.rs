@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use quorate_api::address::NODE_ID_MAX;
 use serde_json::json;
 
-use self::authority::{Authority, CA_DAYS, PUBLIC, SECRET, write};
+use self::authority::{Authority, CA_DAYS, CERT_MODE, KEY_MODE, write};
 use super::exit::Failure;
 use super::output::Output;
 
@@ -157,7 +157,7 @@ impl Cert {
         let authority = Authority::open(&dir).map_err(Failure::Local)?;
         for node in &nodes {
             let made = authority.issue(node, days).map_err(Failure::Local)?;
-            for ((file, content), mode) in files(node.id).iter().zip(made).zip([PUBLIC, SECRET]) {
+            for ((file, content), mode) in files(node.id).iter().zip(made).zip([CERT_MODE, KEY_MODE]) {
                 write(file, &content, mode).map_err(Failure::Local)?;
             }
         }
@@ -185,9 +185,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::path::Path;
 
-    use quorate_api::tls::{Facts, facts};
+    use quorate_api::tls::{CertificateInfo, certificate_info};
     use quorate_client::tls::pem;
-    use raft_node::peers::tls::{examine, host_of};
+    use raft_node::peers::tls::{check_files, host_of};
     use rustls::client::verify_server_name;
     use rustls::server::ParsedCertificate;
 
@@ -206,9 +206,9 @@ mod tests {
         cert.run(&Output::new(Format::Json))
     }
 
-    fn facts_in(file: &Path) -> Facts {
+    fn facts_in(file: &Path) -> CertificateInfo {
         let certificates = pem::certificates(&fs::read(file).expect("a file")).expect("a certificate");
-        facts(&certificates[0]).expect("a good one")
+        certificate_info(&certificates[0]).expect("a good one")
     }
 
     #[test]
@@ -277,13 +277,13 @@ mod tests {
     }
 
     #[test]
-    fn both_authorities_count_until_all_nodes_have_the_new_one() {
+    fn both_authorities_are_trusted_until_the_old_one_is_retired() {
         let dir = tempfile::tempdir().expect("a folder");
         let dir = dir.path();
         let read = |name: &str| fs::read(dir.join(name)).expect(name);
         let first = || (read("node-1.crt"), read("node-1.key"));
         let counts = |(cert, key): (Vec<u8>, Vec<u8>)| {
-            examine(&[cert, key, read("ca.crt")], 1)
+            check_files(&[cert, key, read("ca.crt")], 1)
                 .expect("good files")
                 .flaw
                 .is_none()
@@ -323,7 +323,7 @@ mod tests {
             let file = file.expect("a file");
             let mode = file.metadata().expect("its mode").permissions().mode();
             let is_key = file.file_name().to_string_lossy().ends_with(".key");
-            assert!(!is_key || mode & 0o777 == SECRET, "{file:?}: {mode:o}");
+            assert!(!is_key || mode & 0o777 == KEY_MODE, "{file:?}: {mode:o}");
         }
 
         let refused = cert(&dir, false, &["3=b.example", "1=10.0.0.1"]).expect_err("node 1 has files");

@@ -8,7 +8,7 @@ use quorate_client::wire::{BusChange, CHANGE_EVENTS, ChangeQuery};
 
 use super::exit::Failure;
 use super::following::{Outage, until_ctrl_c};
-use super::output::{Output, visible, visible_json, visible_name};
+use super::output::{Output, escape_json, escape_name, escape_text};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -71,7 +71,7 @@ impl Changes {
             query.limit = Some(u32::try_from(left).map_or(PAGE, |left| left.min(PAGE)));
             let page = match client.changes(&query).await {
                 page if self.no_follow => Some(page?),
-                page => outage.outlast(page)?,
+                page => outage.tolerate(page)?,
             };
             let Some(page) = page else { continue };
             for change in &page.changes {
@@ -93,15 +93,15 @@ pub(crate) fn line(change: &BusChange) -> String {
     let what = match (change.event.as_str(), data["sender"].as_str(), data["text"].as_str()) {
         _ if change.gone => "(gone)".to_owned(),
         ("message", Some(sender), Some(text)) => {
-            format!("{} <{}> {}", data["seq"], visible_name(sender), visible(text))
+            format!("{} <{}> {}", data["seq"], escape_name(sender), escape_text(text))
         }
-        _ => visible_json(data),
+        _ => escape_json(data),
     };
-    let room = visible_name(change.room.as_deref().unwrap_or("-"));
+    let room = escape_name(change.room.as_deref().unwrap_or("-"));
     format!(
         "{}  {}  {room}  {what}",
-        visible(&change.position),
-        visible(&change.event)
+        escape_text(&change.position),
+        escape_text(&change.event)
     )
 }
 

@@ -12,11 +12,11 @@ use tokio::sync::Notify;
 use super::changes::{Filter, filter_cells, line};
 use super::exit::Failure;
 use super::lists;
-use super::lock::run::RELEASE_WITHIN;
+use super::lock::run::RELEASE_TIMEOUT;
 use super::lock::{ms, parse_ttl};
-use super::output::{Output, visible, visible_name};
+use super::output::{Output, escape_name, escape_text};
 use super::printer::Printer;
-use super::signals::{Signals, exit_by};
+use super::signals::{Signals, signal_exit_code};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -151,7 +151,7 @@ impl Consumer {
             Consumer::Delete { group } => {
                 client.delete_group(&group).await?;
                 output.value(&json!({ "deleted": group }), || {
-                    format!("group {} deleted", visible_name(&group))
+                    format!("group {} deleted", escape_name(&group))
                 })
             }
             Consumer::Dead { group, limit } => {
@@ -208,8 +208,8 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
     let interrupted = async {
         let first = signals.next().await;
         stop.notify_one();
-        exit_by(
-            tokio::time::timeout(RELEASE_WITHIN, signals.next())
+        signal_exit_code(
+            tokio::time::timeout(RELEASE_TIMEOUT, signals.next())
                 .await
                 .unwrap_or(first),
         )
@@ -221,7 +221,7 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
     printer.flush().await;
     ended?;
     match unprinted.into_inner() {
-        Some(Failure::Unprinted(error)) => Err(Failure::local(
+        Some(Failure::OutputFailed(error)) => Err(Failure::local(
             anyhow::Error::new(error).context("failed to write to standard output; the change will be redelivered"),
         )),
         unprinted => unprinted.map_or(Ok(()), Err),
@@ -285,6 +285,6 @@ fn row(group: &Group) -> Vec<String> {
 }
 
 fn dead_lines(dead: &DeadLetter) -> String {
-    let reason = visible(dead.reason.as_deref().unwrap_or("no reason was given"));
+    let reason = escape_text(dead.reason.as_deref().unwrap_or("no reason was given"));
     format!("{}\n  attempts: {}; {reason}", line(&dead.change), dead.attempts)
 }

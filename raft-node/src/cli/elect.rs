@@ -12,13 +12,13 @@ use tokio::sync::mpsc;
 
 use super::exit::Failure;
 use super::following::{Outage, until_ctrl_c};
-use super::lock::run::bounds::{Bounds, TTL_MIN};
-use super::lock::run::renewals::{Claim, NEWS, News, Renewals};
-use super::lock::run::tenure::{Outcome, Tenure};
-use super::lock::run::{RELEASE_WITHIN, clock};
+use super::lock::run::bounds::{LeaseTiming, TTL_MIN};
+use super::lock::run::renewals::{Lease, RESULTS_CAPACITY, RenewalResult, Renewer};
+use super::lock::run::tenure::{GuardedCommand, Outcome};
+use super::lock::run::{RELEASE_TIMEOUT, clock};
 use super::lock::{default_owner, ms, parse_json, parse_ttl};
-use super::output::{Output, visible_name};
-use super::signals::{Signals, exit_by};
+use super::output::{Output, escape_name};
+use super::signals::{Signals, signal_exit_code};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -39,9 +39,9 @@ rejected.
 The exit codes are the same as for `quorate lock run`.";
 
 /// The delay before the next attempt if leadership could not be confirmed.
-const AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The delay before reconnecting after the election's event stream fails.
-const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
+const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, group = clap::ArgGroup::new("what").required(true),
@@ -71,13 +71,13 @@ pub(crate) struct Elect {
 }
 
 /// This candidate's confirmed leadership.
-struct Lead {
-    claim: Claim,
+struct Leadership {
+    claim: Lease,
     token: u64,
     /// The time at which the last heartbeat was sent.
-    asked: Duration,
+    renewed_at: Duration,
     /// The time until which the leadership is guaranteed.
-    certain: Duration,
+    valid_until: Duration,
 }
 
 impl Elect {
@@ -93,14 +93,14 @@ impl Elect {
         if self.ttl < TTL_MIN {
             return Err(Failure::Usage("elect needs a ttl of at least 1 s".into()));
         }
-        Box::pin(self.stand(&client, output)).await
+        Box::pin(self.campaign(&client, output)).await
     }
 
     async fn follow(&self, client: &Client, output: &Output) -> Result<(), Failure> {
         let (mut watch, mut outage) = (client.watch_election(&self.election)?, Outage::new(output));
         let mut shown = None;
         loop {
-            if let Some(election) = outage.outlast(watch.next().await)?
+            if let Some(election) = outage.tolerate(watch.next().await)?
                 && shown.replace(election.rev) != Some(election.rev)
             {
                 output.value(&election, || line(&election))?;
@@ -108,7 +108,7 @@ impl Elect {
         }
     }
 
-    async fn stand(&self, client: &Client, output: &Output) -> Result<(), Failure> {
+    async fn campaign(&self, client: &Client, output: &Output) -> Result<(), Failure> {
         let mut signals = Signals::listen().map_err(Failure::local)?;
         let children = signal(SignalKind::child()).map_err(Failure::local)?;
         let id = self.id.clone().unwrap_or_else(default_id);
@@ -116,39 +116,46 @@ impl Elect {
             ttl_ms: ms(self.ttl),
             data: self.data.clone(),
         };
-        let bounds = Bounds::of(self.ttl);
-        let quickly = client.with_times(RELEASE_WITHIN, RELEASE_WITHIN);
+        let bounds = LeaseTiming::from_ttl(self.ttl);
+        let quickly = client.with_times(RELEASE_TIMEOUT, RELEASE_TIMEOUT);
         // If the command exits without withdrawing its candidate, here or below, the candidate expires after its ttl.
         let candidacy = tokio::select! {
             biased;
             entered = Candidacy::enter(client, &self.election, &id, terms.clone()) => entered?,
-            signal = signals.next() => return Err(exit_by(signal)),
+            signal = signals.next() => return Err(signal_exit_code(signal)),
         };
         let lead = tokio::select! {
             biased;
-            signal = signals.next() => Err(exit_by(signal)),
-            lead = self.lead(client, &candidacy, &id, &terms, bounds) => lead,
+            signal = signals.next() => Err(signal_exit_code(signal)),
+            lead = self.wait_for_leadership(client, &candidacy, &id, &terms, bounds) => lead,
         };
         let lead = match lead {
             Ok(lead) => lead,
             Err(failure) => {
-                let _ = tokio::time::timeout(RELEASE_WITHIN, candidacy.resign()).await;
+                let _ = tokio::time::timeout(RELEASE_TIMEOUT, candidacy.resign()).await;
                 return Err(failure);
             }
         };
-        // From here on, `Renewals` sends the heartbeats. It uses a clock that keeps running while the machine is
+        // From here on, `Renewer` sends the heartbeats. It uses a clock that keeps running while the machine is
         // suspended.
         drop(candidacy);
-        let (news, told) = mpsc::channel(NEWS);
-        let watching = tokio::spawn(deposed(client.clone(), self.election.clone(), lead.token, news.clone()));
-        let renewing = tokio::spawn(Renewals::new(client, lead.claim, bounds)?.run(lead.asked, news));
-        let tenure = Tenure {
+        let (news, told) = mpsc::channel(RESULTS_CAPACITY);
+        let watching = tokio::spawn(watch_for_loss(
+            client.clone(),
+            self.election.clone(),
+            lead.token,
+            news.clone(),
+        ));
+        let renewing = tokio::spawn(Renewer::new(client, lead.claim, bounds)?.run(lead.renewed_at, news));
+        let tenure = GuardedCommand {
             kind: "the lead of",
             name: &self.election,
             token: lead.token,
             command: &self.command,
         };
-        let Outcome { code, left } = tenure.hold(bounds, lead.certain, told, &mut signals, children).await;
+        let Outcome { code, survivors: left } = tenure
+            .supervise(bounds, lead.valid_until, told, &mut signals, children)
+            .await;
         watching.abort();
         // The renewal task ends because its receiver was dropped. Wait for it, because a heartbeat after the withdrawal
         // would register the candidate again.
@@ -171,42 +178,42 @@ impl Elect {
     }
 
     /// Waits until the candidate leads and enough of its ttl remains to start the command.
-    async fn lead(
+    async fn wait_for_leadership(
         &self,
         client: &Client,
         candidacy: &Candidacy,
         id: &str,
         terms: &PutCandidate,
-        bounds: Bounds,
-    ) -> Result<Lead, Failure> {
-        let quickly = client.with_times(bounds.renew_every, bounds.attempt);
+        bounds: LeaseTiming,
+    ) -> Result<Leadership, Failure> {
+        let quickly = client.with_times(bounds.renew_every, bounds.attempt_timeout);
         loop {
             let token = candidacy.elected().await?;
-            let claim = Claim::Lead {
+            let claim = Lease::Leadership {
                 election: self.election.clone(),
                 id: id.to_owned(),
                 terms: terms.clone(),
                 token,
             };
             let asked = clock::now();
-            if let News::Certain(certain) = claim.renew(&quickly).await
+            if let RenewalResult::HeldUntil(certain) = claim.renew(&quickly).await
                 && clock::now() < bounds.term_at(certain)
             {
-                return Ok(Lead {
+                return Ok(Leadership {
                     claim,
                     token,
-                    asked,
-                    certain,
+                    renewed_at: asked,
+                    valid_until: certain,
                 });
             }
-            tokio::time::sleep(AGAIN_AFTER).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
 
-/// Watches the election, and sends `News::Lost` as soon as this candidate stops leading. The renewals would notice that
+/// Watches the election, and sends `RenewalResult::Lost` as soon as this candidate stops leading. The renewals would notice that
 /// up to a third of the ttl later.
-async fn deposed(client: Client, election: String, token: u64, news: mpsc::Sender<News>) {
+async fn watch_for_loss(client: Client, election: String, token: u64, news: mpsc::Sender<RenewalResult>) {
     let Ok(mut watch) = client.watch_election(&election) else {
         return;
     };
@@ -216,11 +223,11 @@ async fn deposed(client: Client, election: String, token: u64, news: mpsc::Sende
             // Confirm with a read, because the event may come from a lagging node.
             Ok(true) if client.election(&election).await.is_ok_and(is_over) => break,
             Ok(_) => {}
-            Err(_) => tokio::time::sleep(WATCH_AGAIN_AFTER).await,
+            Err(_) => tokio::time::sleep(WATCH_RETRY_DELAY).await,
         }
     }
     let _ = news
-        .send(News::Lost(format!("the lead of \"{election}\" is lost")))
+        .send(RenewalResult::Lost(format!("the lead of \"{election}\" is lost")))
         .await;
 }
 
@@ -252,7 +259,7 @@ fn rows(election: &Election) -> Vec<Vec<String>> {
 
 fn line(election: &Election) -> String {
     let leader = match &election.leader {
-        Some(leader) => format!("{} leads with token {}", visible_name(&leader.id), leader.token),
+        Some(leader) => format!("{} leads with token {}", escape_name(&leader.id), leader.token),
         None => "nobody leads".to_owned(),
     };
     format!(

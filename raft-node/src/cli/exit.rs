@@ -7,9 +7,9 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use quorate_client::Error;
 use quorate_client::secret::{could_be_secret, redact, redact_quoted};
 use quorate_client::wire::Problem;
-use raft_node::tasks::tell_last;
+use raft_node::tasks::print_last_line;
 
-use super::output::{Format, Output, visible};
+use super::output::{Format, Output, escape_text};
 
 /// The exit code if the request was refused or is currently impossible. Nothing was applied.
 const REFUSED: u8 = 1;
@@ -18,7 +18,7 @@ const USAGE: u8 = 2;
 /// The exit code if it is unknown whether a write was applied.
 const UNKNOWN: u8 = 3;
 /// The exit code if the command succeeded, but its result could not be written to standard output.
-const UNPRINTED: u8 = 4;
+const OUTPUT_FAILED: u8 = 4;
 
 #[derive(Debug)]
 pub(crate) enum Failure {
@@ -29,20 +29,20 @@ pub(crate) enum Failure {
     Local(anyhow::Error),
     /// The command itself detected a failure. Holds an HTTP status and an error code in the style of the API, and a
     /// message.
-    No(u16, &'static str, String),
+    Detected(u16, &'static str, String),
     /// The command started an operation, and exits without knowing its outcome.
-    Unsettled(String),
+    OutcomeUnknown(String),
     /// A failure partway through a longer operation. `hint` says what was done and how to continue.
-    Midway {
+    WithHint {
         failure: Box<Failure>,
         hint: String,
     },
     /// Exit with this code and print nothing, for example because a child process has already reported its own error.
     Exit(u8),
     /// The reader closed standard output, as in `… | head`. This is not reported as an error.
-    Closed,
+    StdoutClosed,
     /// The operation succeeded, but its result could not be written to standard output.
-    Unprinted(std::io::Error),
+    OutputFailed(std::io::Error),
 }
 
 impl From<Error> for Failure {
@@ -57,36 +57,36 @@ impl Failure {
     }
 
     pub(crate) fn no_leader(why: String) -> Self {
-        Self::No(503, "no_leader", why)
+        Self::Detected(503, "no_leader", why)
     }
 
     pub(crate) fn unavailable(why: String) -> Self {
-        Self::No(503, "unavailable", why)
+        Self::Detected(503, "unavailable", why)
     }
 
     /// Creates a failure for a cluster that responds but has a problem.
     pub(crate) fn unhealthy(why: String) -> Self {
-        Self::No(503, "unhealthy", why)
+        Self::Detected(503, "unhealthy", why)
     }
 
     pub(crate) fn not_found(why: String) -> Self {
-        Self::No(404, "not_found", why)
+        Self::Detected(404, "not_found", why)
     }
 
     pub(crate) fn conflict(why: String) -> Self {
-        Self::No(409, "conflict", why)
+        Self::Detected(409, "conflict", why)
     }
 
     /// Creates a failure for stored data that is corrupt.
     pub(crate) fn damaged(why: String) -> Self {
-        Self::No(422, "damaged", why)
+        Self::Detected(422, "damaged", why)
     }
 
     /// Adds a hint that says what was done and how to continue.
-    pub(crate) fn midway(self, hint: String) -> Self {
+    pub(crate) fn with_hint(self, hint: String) -> Self {
         match self {
-            Failure::Closed => Failure::Closed,
-            failure => Failure::Midway {
+            Failure::StdoutClosed => Failure::StdoutClosed,
+            failure => Failure::WithHint {
                 failure: Box::new(failure),
                 hint,
             },
@@ -99,23 +99,23 @@ impl Failure {
             // Status 400 means invalid input, such as a name with a space. That input came from the command line.
             Failure::Client(Error::Refused(problem)) if problem.status == 400 => USAGE,
             Failure::Client(error) if error.outcome_unknown() => UNKNOWN,
-            Failure::Unsettled(_) => UNKNOWN,
-            Failure::Client(_) | Failure::Local(_) | Failure::No(..) => REFUSED,
-            Failure::Midway { failure, .. } => failure.code(),
+            Failure::OutcomeUnknown(_) => UNKNOWN,
+            Failure::Client(_) | Failure::Local(_) | Failure::Detected(..) => REFUSED,
+            Failure::WithHint { failure, .. } => failure.code(),
             Failure::Exit(code) => *code,
-            Failure::Closed => 0,
-            Failure::Unprinted(_) => UNPRINTED,
+            Failure::StdoutClosed => 0,
+            Failure::OutputFailed(_) => OUTPUT_FAILED,
         }
     }
 
     fn text(&self) -> String {
         match self {
             Failure::Client(error) => error.to_string(),
-            Failure::Usage(text) | Failure::No(_, _, text) | Failure::Unsettled(text) => text.clone(),
+            Failure::Usage(text) | Failure::Detected(_, _, text) | Failure::OutcomeUnknown(text) => text.clone(),
             Failure::Local(error) => format!("{error:#}"),
-            Failure::Midway { failure, hint } => format!("{}; {hint}", failure.text()),
-            Failure::Exit(_) | Failure::Closed => String::new(),
-            Failure::Unprinted(error) => format!("done, but failed to write the answer to standard output: {error}"),
+            Failure::WithHint { failure, hint } => format!("{}; {hint}", failure.text()),
+            Failure::Exit(_) | Failure::StdoutClosed => String::new(),
+            Failure::OutputFailed(error) => format!("done, but failed to write the answer to standard output: {error}"),
         }
     }
 
@@ -140,7 +140,7 @@ impl Failure {
                 retryable: true,
                 ..made("Unavailable", 503, "unavailable")
             },
-            Failure::Client(Error::OutcomeUnknown { .. }) | Failure::Unsettled(_) => Problem {
+            Failure::Client(Error::OutcomeUnknown { .. }) | Failure::OutcomeUnknown(_) => Problem {
                 retryable: true,
                 outcome: "unknown".into(),
                 ..made("Outcome unknown", 504, "commit_unknown")
@@ -157,13 +157,13 @@ impl Failure {
                 }
             }
             Failure::Client(Error::Invalid(_)) | Failure::Usage(_) => made("Usage", 400, "usage"),
-            Failure::No(status, code, _) => made("No", *status, code),
-            Failure::Unprinted(_) => Problem {
+            Failure::Detected(status, code, _) => made("No", *status, code),
+            Failure::OutputFailed(_) => Problem {
                 outcome: "applied".into(),
                 ..made("Answer not written", 500, "unprinted")
             },
-            Failure::Local(_) | Failure::Exit(_) | Failure::Closed => made("Local failure", 500, "local"),
-            Failure::Midway { failure, hint } => {
+            Failure::Local(_) | Failure::Exit(_) | Failure::StdoutClosed => made("Local failure", 500, "local"),
+            Failure::WithHint { failure, hint } => {
                 let problem = failure.problem();
                 Problem {
                     detail: format!("{}; {hint}", problem.detail),
@@ -177,16 +177,16 @@ impl Failure {
     fn key(&self) -> Option<&str> {
         match self {
             Failure::Client(Error::OutcomeUnknown { key, .. }) => key.as_deref(),
-            Failure::Midway { failure, .. } => failure.key(),
+            Failure::WithHint { failure, .. } => failure.key(),
             _ => None,
         }
     }
 
     /// Prints the failure to standard error, and returns the exit code.
     pub(crate) fn report(&self, output: &Output) -> ExitCode {
-        if !matches!(self, Failure::Exit(_) | Failure::Closed) {
+        if !matches!(self, Failure::Exit(_) | Failure::StdoutClosed) {
             let line = match output.format() {
-                Format::Table => format!("quorate: {}", visible(&self.text())),
+                Format::Table => format!("quorate: {}", escape_text(&self.text())),
                 Format::Json => {
                     let mut problem = serde_json::to_value(self.problem()).expect("a problem is plain JSON");
                     if let Some(key) = self.key() {
@@ -196,7 +196,7 @@ impl Failure {
                 }
             };
             // If standard error is not being read, the exit code still reports the failure.
-            tell_last(redact(&line).into_owned());
+            print_last_line(redact(&line).into_owned());
         }
         ExitCode::from(self.code())
     }
@@ -220,7 +220,7 @@ pub(crate) fn usage(error: &clap::Error) -> ExitCode {
     match text == error.to_string() {
         // Nothing was redacted, so clap can print the error in colour.
         true => drop(error.print()),
-        false => tell_last(text.trim_end().to_owned()),
+        false => print_last_line(text.trim_end().to_owned()),
     }
     ExitCode::from(USAGE)
 }
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn each_ending_has_its_code() {
+    fn each_failure_has_its_exit_code() {
         let unknown = || {
             Failure::Client(Error::OutcomeUnknown {
                 key: Some("k".into()),
@@ -307,11 +307,11 @@ mod tests {
             (Failure::conflict("they differ".into()), 1),
             (refused_with(400), 2),
             (refused_with(422), 1),
-            (Failure::Unsettled("it goes on".into()), 3),
+            (Failure::OutcomeUnknown("it goes on".into()), 3),
             (Failure::Usage("u".into()), 2),
             (Failure::Client(Error::Invalid("i".into())), 2),
             (unknown(), 3),
-            (unknown().midway("run it again".into()), 3),
+            (unknown().with_hint("run it again".into()), 3),
             (
                 Failure::Client(Error::BadResponse {
                     detail: "d".into(),
@@ -326,8 +326,8 @@ mod tests {
                 }),
                 1,
             ),
-            (Failure::Closed, 0),
-            (Failure::Unprinted(std::io::ErrorKind::StorageFull.into()), 4),
+            (Failure::StdoutClosed, 0),
+            (Failure::OutputFailed(std::io::ErrorKind::StorageFull.into()), 4),
             (Failure::Exit(143), 143),
         ] {
             assert_eq!(failure.code(), code, "{failure:?}");
@@ -335,8 +335,8 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_keeps_the_stores_words_and_names_the_key() {
-        let failure = refused().midway("3 lines sent".into());
+    fn a_problem_keeps_the_servers_detail_and_the_idempotency_key() {
+        let failure = refused().with_hint("3 lines sent".into());
         assert_eq!(failure.text(), "no room x (404 not_found); 3 lines sent");
         let problem = failure.problem();
         assert_eq!(
@@ -349,8 +349,8 @@ mod tests {
             detail: "d".into(),
         });
         assert_eq!(unknown.problem().outcome, "unknown");
-        assert_eq!(unknown.midway(String::new()).key(), Some("k"));
-        let unsettled = Failure::Unsettled("it goes on".into());
+        assert_eq!(unknown.with_hint(String::new()).key(), Some("k"));
+        let unsettled = Failure::OutcomeUnknown("it goes on".into());
         assert_eq!(
             (unsettled.problem().outcome.as_str(), unsettled.key()),
             ("unknown", None)

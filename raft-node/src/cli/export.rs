@@ -61,7 +61,7 @@ impl Export {
             self.write(&client, progress, |lines| output.raw(lines)).await?;
             return Ok(());
         };
-        let mut target = Target::create(&file)?;
+        let mut target = AtomicFile::create(&file)?;
         let (messages, last_seq) = self.write(&client, true, |lines| target.write(lines)).await?;
         target.finish()?;
         let summary = Summary {
@@ -101,16 +101,16 @@ impl Export {
             written += messages.len() as u64;
             last = Some(newest.seq);
             if let Some(progress) = &mut progress {
-                progress.at(written);
+                progress.set_position(written);
             }
         }
-        check_same(client, &room).await?;
+        check_same_room(client, &room).await?;
         Ok((written, last))
     }
 }
 
 /// Fails if the room was deleted and recreated, because the export may then mix messages of both rooms.
-pub(super) async fn check_same(client: &Client, room: &Room) -> Result<(), Failure> {
+pub(super) async fn check_same_room(client: &Client, room: &Room) -> Result<(), Failure> {
     match client.room(&room.room).await?.id == room.id {
         true => Ok(()),
         false => Err(Failure::conflict(format!(
@@ -133,14 +133,14 @@ pub(super) fn lines<'m>(messages: impl Iterator<Item = &'m Message>) -> (u64, Ve
 
 /// An output file that gets its final name only when it is complete, because a truncated export looks like a complete
 /// one.
-pub(super) struct Target<'a> {
+pub(super) struct AtomicFile<'a> {
     path: &'a Path,
     part: PathBuf,
     file: BufWriter<File>,
-    is_whole: bool,
+    is_complete: bool,
 }
 
-impl<'a> Target<'a> {
+impl<'a> AtomicFile<'a> {
     pub(super) fn create(path: &'a Path) -> Result<Self, Failure> {
         let mut part = path.as_os_str().to_owned();
         part.push(".part");
@@ -152,7 +152,7 @@ impl<'a> Target<'a> {
             path,
             part,
             file: BufWriter::new(file),
-            is_whole: false,
+            is_complete: false,
         })
     }
 
@@ -169,14 +169,14 @@ impl<'a> Target<'a> {
             .and_then(|()| std::fs::rename(&self.part, self.path))
             .with_context(|| format!("failed to write {}", self.path.display()))
             .map_err(Failure::Local)?;
-        self.is_whole = true;
+        self.is_complete = true;
         Ok(())
     }
 }
 
-impl Drop for Target<'_> {
+impl Drop for AtomicFile<'_> {
     fn drop(&mut self) {
-        if !self.is_whole {
+        if !self.is_complete {
             let _ = std::fs::remove_file(&self.part);
         }
     }

@@ -7,9 +7,9 @@ use quorate_client::{Client, Download, Upload, wire};
 use serde_json::json;
 use tokio::io::AsyncWriteExt;
 
-use super::backup::size;
+use super::backup::format_size;
 use super::exit::Failure;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 use super::progress::Progress;
 
 const EXAMPLES: &str = "Examples:
@@ -66,7 +66,7 @@ impl File {
                     source = source.named(name);
                 }
                 let file = upload(&client, &source).await?;
-                output.value(&file, || visible(&file.id))
+                output.value(&file, || escape_text(&file.id))
             }
             File::Get {
                 id,
@@ -91,12 +91,12 @@ impl File {
                 save(&mut download, &path).await?;
                 let (path, bytes) = (path.to_string_lossy(), download.bytes());
                 output.value(&json!({"id": id, "path": path, "bytes": bytes}), || {
-                    format!("{}: {}", visible(&path), size(bytes))
+                    format!("{}: {}", escape_text(&path), format_size(bytes))
                 })
             }
             File::Link { id } => {
                 let (node, link) = client.file_link_with_node(&id).await?;
-                output.value(&link, || visible(&format!("{node}{}", link.url)))
+                output.value(&link, || escape_text(&format!("{node}{}", link.url)))
             }
         }
     }
@@ -114,7 +114,7 @@ pub(super) async fn upload(client: &Client, source: &Upload) -> Result<wire::Fil
     loop {
         tokio::select! {
             file = &mut uploaded => return Ok(file?),
-            Ok(()) = sent.changed() => progress.at(*sent.borrow_and_update() >> 10),
+            Ok(()) = sent.changed() => progress.set_position(*sent.borrow_and_update() >> 10),
         }
     }
 }
@@ -134,7 +134,7 @@ async fn save(download: &mut Download, path: &Path) -> Result<(), Failure> {
     while let Some(piece) = download.next().await? {
         file.write_all(&piece).await.map_err(unwritten)?;
         bytes += piece.len() as u64;
-        progress.at(bytes >> 10);
+        progress.set_position(bytes >> 10);
     }
     file.flush().await.map_err(unwritten)?;
     part.persist_noclobber(path).map_err(|failed| unwritten(failed.error))
@@ -143,5 +143,5 @@ async fn save(download: &mut Download, path: &Path) -> Result<(), Failure> {
 /// Formats an attachment for display after the text of its message.
 pub(super) fn label(file: &wire::File) -> String {
     let name = file.name.as_ref().unwrap_or(&file.type_);
-    visible(&format!(" [{name}, {}, file {}]", size(file.bytes), file.id))
+    escape_text(&format!(" [{name}, {}, file {}]", format_size(file.bytes), file.id))
 }

@@ -19,44 +19,44 @@ pub(crate) async fn until_ctrl_c(work: impl Future<Output = Result<(), Failure>>
 /// Tracks whether the cluster is unavailable, so that each outage is reported only once.
 pub(crate) struct Outage {
     json: bool,
-    lasts: bool,
+    is_ongoing: bool,
 }
 
 impl Outage {
     pub(crate) fn new(output: &Output) -> Self {
         Self {
             json: output.format() == Format::Json,
-            lasts: false,
+            is_ongoing: false,
         }
     }
 
     /// Returns `None` if no node served the request, in which case the caller should retry. Prints one warning per
     /// outage. Other errors are passed on.
-    pub(crate) fn outlast<T>(&mut self, answer: Result<T, Error>) -> Result<Option<T>, Failure> {
+    pub(crate) fn tolerate<T>(&mut self, answer: Result<T, Error>) -> Result<Option<T>, Failure> {
         let json = self.json;
-        self.outlast_telling(answer, |text| {
+        self.tolerate_with(answer, |text| {
             if !json {
                 let _ = writeln!(std::io::stderr(), "quorate: {text}");
             }
         })
     }
 
-    /// Works like `outlast`, but passes the warning to `tell` instead of printing it.
-    pub(crate) fn outlast_telling<T>(
+    /// Works like `tolerate`, but passes the warning to `tell` instead of printing it.
+    pub(crate) fn tolerate_with<T>(
         &mut self,
         answer: Result<T, Error>,
         tell: impl FnOnce(String),
     ) -> Result<Option<T>, Failure> {
         match answer {
             Ok(answer) => {
-                self.lasts = false;
+                self.is_ongoing = false;
                 Ok(Some(answer))
             }
             Err(error @ Error::Unavailable { .. }) => {
-                if !self.lasts {
+                if !self.is_ongoing {
                     tell(format!("{error}; still trying"));
                 }
-                self.lasts = true;
+                self.is_ongoing = true;
                 Ok(None)
             }
             Err(error) => Err(error.into()),

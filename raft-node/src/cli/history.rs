@@ -6,7 +6,7 @@ use quorate_client::{Client, PageFrom};
 
 use super::exit::Failure;
 use super::file;
-use super::output::{Output, visible, visible_name};
+use super::output::{Output, escape_name, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate history lobby                            the newest page
@@ -68,16 +68,16 @@ impl History {
 
 /// Formats a message as one line, in the style of a chat log.
 pub(crate) fn line(message: &Message) -> String {
-    let sender = visible_name(&message.sender);
+    let sender = escape_name(&message.sender);
     let text = match &message.text {
-        Some(text) => visible(text),
+        Some(text) => escape_text(text),
         None => "(redacted)".to_owned(),
     };
     let said = match message.kind.as_str() {
         "text" => format!("<{sender}> {text}"),
         "action" => format!("* {sender} {text}"),
         "system" => format!("-- {text}"),
-        kind => format!("<{sender}> [{}] {text}", visible(kind)),
+        kind => format!("<{sender}> [{}] {text}", escape_text(kind)),
     };
     let reply = match (message.thread, message.reply_to) {
         (Some(thread), _) => format!("(in {thread}) "),

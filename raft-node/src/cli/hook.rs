@@ -11,7 +11,7 @@ use super::changes::{Filter, filter_cells};
 use super::consumer::with_progress;
 use super::exit::Failure;
 use super::lists;
-use super::output::{Output, visible, visible_name};
+use super::output::{Output, escape_name, escape_text};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -123,7 +123,7 @@ impl Hook {
             Hook::Put { hook, url, filter } => {
                 let Filter { room, events } = filter;
                 let made = client.put_hook(&hook, &PutHook { url, room, events }).await?;
-                output.value(&made, || visible(&made.secret))
+                output.value(&made, || escape_text(&made.secret))
             }
             Hook::Show { hook } => {
                 let hook = client.hook(&hook).await?;
@@ -144,7 +144,7 @@ impl Hook {
             Hook::Delete { hook } => {
                 client.delete_hook(&hook).await?;
                 output.value(&json!({ "deleted": hook }), || {
-                    format!("hook {} deleted", visible_name(&hook))
+                    format!("hook {} deleted", escape_name(&hook))
                 })
             }
             Hook::Deliveries { hook, state, limit } => {
@@ -162,7 +162,7 @@ impl Hook {
             Hook::Retry { hook, id } => {
                 client.retry_hook_delivery(&hook, &id).await?;
                 output.value(&json!({ "hook": hook, "retried": id }), || {
-                    format!("{} will be sent again", visible(&id))
+                    format!("{} will be sent again", escape_text(&id))
                 })
             }
             Hook::Incoming(incoming) => incoming.run(&client, output).await,
@@ -175,7 +175,7 @@ impl Incoming {
         match self {
             Incoming::Create { room, name, sender } => {
                 let made = client.create_incoming(&room, &NewIncoming { name, sender }).await?;
-                output.value(&made, || visible(&made.url))
+                output.value(&made, || escape_text(&made.url))
             }
             Incoming::List { room } => {
                 let list = client.incoming(&room).await?;
@@ -190,7 +190,7 @@ impl Incoming {
             Incoming::Delete { room, name } => {
                 client.delete_incoming(&room, &name).await?;
                 output.value(&json!({ "room": room, "deleted": name }), || {
-                    format!("incoming hook {} deleted", visible_name(&name))
+                    format!("incoming hook {} deleted", escape_name(&name))
                 })
             }
         }

@@ -6,7 +6,7 @@ use quorate_client::wire::{Invitation, Overview, Summary};
 use super::exit::Failure;
 use super::history::time;
 use super::lists;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate inbox --as alice
@@ -89,7 +89,10 @@ fn row(summary: &Summary) -> Vec<String> {
         Some(message) => [
             time(&message.sent_at),
             message.sender.clone(),
-            message.text.as_deref().map_or_else(|| "(redacted)".to_owned(), visible),
+            message
+                .text
+                .as_deref()
+                .map_or_else(|| "(redacted)".to_owned(), escape_text),
         ],
         None => [const { String::new() }; 3],
     });

@@ -14,11 +14,11 @@ use nix::sys::signalfd::SignalFd;
 use nix::sys::wait::{WaitStatus, wait};
 use nix::unistd::Pid;
 
-const PASSED_ON: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM];
+const FORWARDED_SIGNALS: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM];
 
 /// Runs this command line again in a child, and returns its exit code. Call it before any thread is started.
 pub(super) fn run_in_child() -> std::io::Result<u8> {
-    let signals: SigSet = PASSED_ON.into_iter().collect();
+    let signals: SigSet = FORWARDED_SIGNALS.into_iter().collect();
     let received = SignalFd::new(&signals)?;
     let mut args = std::env::args_os();
     // Without /proc, fall back to the name that the program was started with.
@@ -28,7 +28,7 @@ pub(super) fn run_in_child() -> std::io::Result<u8> {
     let child = Pid::from_raw(child.id().cast_signed());
     // Block the signals only after the spawn, because the child would inherit the mask.
     signals.thread_block()?;
-    std::thread::Builder::new().spawn(move || pass_on(&received, child))?;
+    std::thread::Builder::new().spawn(move || forward_signals(&received, child))?;
     loop {
         match wait() {
             Ok(WaitStatus::Exited(pid, code)) if pid == child => return Ok(code as u8),
@@ -40,7 +40,7 @@ pub(super) fn run_in_child() -> std::io::Result<u8> {
     }
 }
 
-fn pass_on(received: &SignalFd, child: Pid) {
+fn forward_signals(received: &SignalFd, child: Pid) {
     while let Ok(Some(info)) = received.read_signal() {
         let signal = Signal::try_from(info.ssi_signo.cast_signed()).ok();
         // The terminal already sends ctrl-c to the child. A second signal would cut the child's shutdown short.

@@ -111,7 +111,7 @@ fn algorithm(name: &str, is_shared: bool) -> Result<JwtAlgorithm, String> {
 }
 
 /// Returns a warning for each secret to which a text editor may have added bytes.
-pub(super) fn advice(issuers: &[Issuer]) -> impl Iterator<Item = String> {
+pub(super) fn warnings(issuers: &[Issuer]) -> impl Iterator<Item = String> {
     let has_additions =
         |keys: &KeySource| matches!(keys, KeySource::Secret(bytes) if secret::without_additions(bytes).is_some());
     issuers.iter().filter(move |issuer| has_additions(&issuer.keys)).map(|issuer| {
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn an_issuer_needs_little() {
+    fn a_minimal_issuer_gets_defaults() {
         let issuers = parsed("jwks_url = \"https://idp.example/keys\"").expect("a good one");
         let [issuer] = &issuers[..] else { panic!("{issuers:?}") };
         assert_eq!(issuer.audience, ["chat"]);
@@ -178,13 +178,13 @@ mod tests {
             let issuers = parsed(&lines).expect("a good one");
             assert_eq!(issuers[0].keys, KeySource::Secret(secret.into()));
             assert_eq!(issuers[0].algorithms, [JwtAlgorithm::HS256]);
-            assert_eq!(advice(&issuers).count(), 0);
+            assert_eq!(warnings(&issuers).count(), 0);
         }
         for saved in [format!("\u{feff}{secret}"), format!("{secret} ")] {
             std::fs::write(&path, &saved).expect("a file");
             let issuers = parsed(&lines).expect("a good one");
             assert_eq!(issuers[0].keys, KeySource::Secret(saved.into()));
-            assert_eq!(advice(&issuers).count(), 1);
+            assert_eq!(warnings(&issuers).count(), 1);
         }
         std::fs::write(&path, "short\n").expect("a file");
         let why = parsed(&lines).expect_err("too short");
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_be_unsafe_or_means_nothing_is_refused() {
+    fn unsafe_or_invalid_settings_are_refused() {
         const URL: &str = "jwks_url = \"https://idp.example/keys\"\n";
         for (lines, why) in [
             (String::new(), "give exactly one of"),

@@ -3,20 +3,22 @@
 use quorate_client::Error;
 
 /// The largest page size that the API allows.
-const PAGE: u32 = 500;
+const PAGE_SIZE_MAX: u32 = 500;
 
 /// One page of a list and the cursor of the next.
-pub(crate) type Part<T> = (Vec<T>, Option<String>);
+pub(crate) type Page<T> = (Vec<T>, Option<String>);
 
 /// Follows the cursors to the end of the list, or to `limit` items.
 pub(crate) async fn all<T>(
     limit: Option<u32>,
-    page: impl AsyncFn(u32, Option<String>) -> Result<Part<T>, Error>,
+    page: impl AsyncFn(u32, Option<String>) -> Result<Page<T>, Error>,
 ) -> Result<Vec<T>, Error> {
     let mut items = Vec::new();
     let mut cursor = None;
     loop {
-        let wanted = limit.map_or(PAGE, |limit| limit.saturating_sub(items.len() as u32).min(PAGE));
+        let wanted = limit.map_or(PAGE_SIZE_MAX, |limit| {
+            limit.saturating_sub(items.len() as u32).min(PAGE_SIZE_MAX)
+        });
         if wanted == 0 {
             return Ok(items);
         }
@@ -34,7 +36,7 @@ mod tests {
     use super::*;
 
     /// Returns one page of the list 0..1200.
-    async fn page(wanted: u32, cursor: Option<String>) -> Result<Part<u32>, Error> {
+    async fn page(wanted: u32, cursor: Option<String>) -> Result<Page<u32>, Error> {
         let from: u32 = cursor.map_or(0, |cursor| cursor.parse().expect("a cursor of ours"));
         let to = (from + wanted).min(1200);
         Ok(((from..to).collect(), (to < 1200).then(|| to.to_string())))

@@ -18,9 +18,9 @@ use super::exit::Failure;
 
 /// The maximum number of queued lines. Further lines are dropped. At the default log level only a stalled reader fills
 /// the queue; a filter such as `debug` can fill it under load. `tracing_appender` limits lines, not bytes.
-const WAITING_LINES_MAX: usize = 4096;
+const QUEUED_LINES_MAX: usize = 4096;
 /// How long to wait at exit for queued lines to be written. Longer than the time-out of `tracing_appender` itself.
-const WRITTEN_WITHIN: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The default log filter. openraft logs every failed heartbeat, and the node logs what operators need of that itself.
 const FILTER: &str = "info,openraft=error";
@@ -45,7 +45,7 @@ impl Logging {
         let format = format.unwrap_or(if on_terminal { LogFormat::Text } else { LogFormat::Json });
         let (lines, writer) = NonBlockingBuilder::default()
             .lossy(true)
-            .buffered_lines_limit(WAITING_LINES_MAX)
+            .buffered_lines_limit(QUEUED_LINES_MAX)
             .thread_name("log-lines")
             .finish(Redacting(std::io::stderr()));
         let dropped = lines.error_counter();
@@ -73,7 +73,7 @@ impl Drop for Logging {
     fn drop(&mut self) {
         let writer = self.writer.take();
         // If the queue is full, `tracing_appender` prints a notice to standard output, which may block too.
-        wait_at_most(WRITTEN_WITHIN, || drop(writer));
+        wait_at_most(FLUSH_TIMEOUT, || drop(writer));
     }
 }
 
@@ -164,6 +164,9 @@ mod tests {
         assert_eq!(line["level"], "ERROR");
         assert_eq!(line["message"], "panicked: the sky\nfell");
         assert_eq!(line["thread"], "unlucky");
-        assert!(line["at"].as_str().expect("a location").contains("logging.rs:"), "{line}");
+        assert!(
+            line["at"].as_str().expect("a location").contains("logging.rs:"),
+            "{line}"
+        );
     }
 }

@@ -36,7 +36,7 @@ impl Login {
             let (user, device) = (self.user.clone(), self.device.clone());
             client.sign_in(&NewSession { user, password, device }).await
         };
-        let session = match (sign_in(password.text).await, password.with_mark) {
+        let session = match (sign_in(password.text).await, password.with_bom) {
             (Err(Error::Refused(problem)), Some(with_mark)) if problem.status == 401 => sign_in(with_mark).await?,
             (session, _) => session?,
         };

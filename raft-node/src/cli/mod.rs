@@ -303,7 +303,7 @@ fn definition() -> clap::Command {
 
 fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
     let Cli { mut global, command } = cli;
-    global.token = global.token.map(root_token::first_of);
+    global.token = global.token.map(root_token::first_token);
     match command {
         Command::Serve(serve) => serve.run(global.ca_file, output),
         Command::Status(status) => {
@@ -318,13 +318,13 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
                 ));
             }
             let timeout = global.timeout;
-            block_on(node.run(global.client(USUAL_DEADLINE)?, timeout, output))
+            block_on(node.run(global.client(DEFAULT_TIMEOUT)?, timeout, output))
         }
         Command::User(user) => {
             // `set-password` ignores the token: a user who has lost their password may still have an expired one set.
-            let token = global.token.take().filter(|_| !user.is_without_token());
+            let token = global.token.take().filter(|_| !user.ignores_token());
             let global = Global { token, ..global };
-            block_on(user.run(global.client(USUAL_DEADLINE)?, output))
+            block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
         Command::Login(login) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
@@ -334,78 +334,78 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             }
             // Ignore the token: a user who signs in again often still has an expired one set.
             let global = Global { token: None, ..global };
-            block_on(login.run(global.client(USUAL_DEADLINE)?, output))
+            block_on(login.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
-        Command::Session(session) => block_on(session.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Notify(notify) => block_on(notify.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Session(session) => block_on(session.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Notify(notify) => block_on(notify.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Logout => {
             if global.token.is_none() {
                 return Err(Failure::Usage(
                     "logout needs the token of the session to end: pass --token or set QUORATE_TOKEN".into(),
                 ));
             }
-            block_on(login::logout(global.client(USUAL_DEADLINE)?, output))
+            block_on(login::logout(global.client(DEFAULT_TIMEOUT)?, output))
         }
         Command::Room(room) => {
             let who = match (&global.acting, &global.token) {
-                (Some(user), _) => room::Who::User(user.clone()),
-                (None, Some(_)) => room::Who::HasToken,
-                (None, None) => room::Who::Root,
+                (Some(user), _) => room::Caller::User(user.clone()),
+                (None, Some(_)) => room::Caller::HasToken,
+                (None, None) => room::Caller::Root,
             };
-            block_on(room.run(global.client(USUAL_DEADLINE)?, who, output))
+            block_on(room.run(global.client(DEFAULT_TIMEOUT)?, who, output))
         }
         Command::Send(send) => {
             let key = global.idempotency_key.clone();
-            block_on(send.run(global.client(USUAL_DEADLINE)?, key, output))
+            block_on(send.run(global.client(DEFAULT_TIMEOUT)?, key, output))
         }
-        Command::File(file) => block_on(file.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Moderate(moderate) => block_on(moderate.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Edit(edit) => block_on(edit.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Redact(redact) => block_on(redact.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Revisions(revisions) => block_on(revisions.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::React(react) => block_on(react.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Reactions(reactions) => block_on(reactions.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Pin(pin) => block_on(pin.run(global.client(USUAL_DEADLINE)?, true, output)),
-        Command::Unpin(pin) => block_on(pin.run(global.client(USUAL_DEADLINE)?, false, output)),
-        Command::Pins(pins) => block_on(pins.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Threads(threads) => block_on(threads.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Thread(thread) => block_on(thread.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Read(read) => block_on(read.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Receipts(receipts) => block_on(receipts.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::History(history) => block_on(history.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Search(search) => block_on(search.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Inbox(inbox) => block_on(inbox.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Tail(tail) => block_on(tail.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::File(file) => block_on(file.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Moderate(moderate) => block_on(moderate.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Edit(edit) => block_on(edit.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Redact(redact) => block_on(redact.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Revisions(revisions) => block_on(revisions.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::React(react) => block_on(react.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Reactions(reactions) => block_on(reactions.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Pin(pin) => block_on(pin.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
+        Command::Unpin(pin) => block_on(pin.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
+        Command::Pins(pins) => block_on(pins.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Threads(threads) => block_on(threads.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Thread(thread) => block_on(thread.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Read(read) => block_on(read.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Receipts(receipts) => block_on(receipts.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::History(history) => block_on(history.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Search(search) => block_on(search.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Inbox(inbox) => block_on(inbox.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Tail(tail) => block_on(tail.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Lock(lock) => {
             let keyed = global.idempotency_key.is_some();
             let token = lock.take_token(&mut global.token);
-            block_on(lock.run(global.client(USUAL_DEADLINE)?, token, keyed, output))
+            block_on(lock.run(global.client(DEFAULT_TIMEOUT)?, token, keyed, output))
         }
         Command::Elect(elect) => {
-            global.without_key("elect")?;
-            block_on(elect.run(global.client(USUAL_DEADLINE)?, output))
+            global.reject_idempotency_key("elect")?;
+            block_on(elect.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
-        Command::Changes(changes) => block_on(changes.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Changes(changes) => block_on(changes.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Consumer(consumer) => {
             if matches!(consumer, consumer::Consumer::Read { .. }) {
-                global.without_key("consumer read")?;
+                global.reject_idempotency_key("consumer read")?;
             }
-            block_on(consumer.run(global.client(USUAL_DEADLINE)?, output))
+            block_on(consumer.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
         Command::Hook(hook) => {
             if matches!(hook, hook::Hook::Incoming(hook::Incoming::Create { .. })) {
-                global.without_key("hook incoming create")?;
+                global.reject_idempotency_key("hook incoming create")?;
             }
-            block_on(hook.run(global.client(USUAL_DEADLINE)?, output))
+            block_on(hook.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
         Command::Service(service) => {
             if matches!(service, service::Service::Register(_)) {
-                global.without_key("service register")?;
+                global.reject_idempotency_key("service register")?;
             }
-            block_on(service.run(global.client(USUAL_DEADLINE)?, output))
+            block_on(service.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
-        Command::Record(record) => block_on(record.run(global.client(USUAL_DEADLINE)?, output)),
-        Command::Txn(txn) => block_on(txn.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Record(record) => block_on(record.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Txn(txn) => block_on(txn.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Import(import) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
@@ -437,15 +437,13 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
 }
 
 /// The default time-out for interactive commands.
-const USUAL_DEADLINE: Duration = Duration::from_secs(30);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Global {
     /// Refuses `--idempotency-key`. For commands that make many writes, or whose result is different on every run.
-    fn without_key(&self, command: &str) -> Result<(), Failure> {
+    fn reject_idempotency_key(&self, command: &str) -> Result<(), Failure> {
         match self.idempotency_key {
-            Some(_) => Err(Failure::Usage(format!(
-                "{command} does not accept --idempotency-key"
-            ))),
+            Some(_) => Err(Failure::Usage(format!("{command} does not accept --idempotency-key"))),
             None => Ok(()),
         }
     }
@@ -466,8 +464,7 @@ impl Global {
         }
         if self.endpoints.iter().any(|endpoint| endpoint.contains('@')) {
             return Err(Failure::Usage(
-                "an endpoint must not contain a user or password: use http://host:port and set QUORATE_TOKEN"
-                    .into(),
+                "an endpoint must not contain a user or password: use http://host:port and set QUORATE_TOKEN".into(),
             ));
         }
         if let Some(Err(why)) = self.token.as_deref().map(secret::check_token) {
@@ -534,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn global_flags_stand_anywhere() {
+    fn global_flags_are_accepted_anywhere() {
         for line in [
             "quorate --endpoints a:1,b:2 --output json --as eve send r hi",
             "quorate send --endpoints a:1,b:2 r --output json hi --as eve",
@@ -548,10 +545,10 @@ mod tests {
     }
 
     #[test]
-    fn the_administrator_is_not_acted_as_by_name() {
+    fn as_root_is_refused() {
         let client = |line: &str| {
             let cli = Cli::try_parse_from(line.split(' ')).expect(line);
-            cli.global.client(USUAL_DEADLINE)
+            cli.global.client(DEFAULT_TIMEOUT)
         };
         assert!(matches!(client("quorate status --as root"), Err(Failure::Usage(_))));
         assert!(client("quorate status --as ann").is_ok());
@@ -569,7 +566,7 @@ mod tests {
             ("-----BEGIN plum-----", "a certificate or a key"),
         ] {
             let cli = Cli::try_parse_from(["quorate", "status", &format!("--token={token}")]).expect(cause);
-            let failure = cli.global.client(USUAL_DEADLINE).expect_err(cause);
+            let failure = cli.global.client(DEFAULT_TIMEOUT).expect_err(cause);
             assert!(
                 matches!(&failure, Failure::Usage(why) if why.contains(cause) && !why.contains("plum")),
                 "{failure:?}"

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::exit::Failure;
 use super::history::time;
 use super::lists;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate moderate invite ops carol --as alice        allow carol to join the room
@@ -131,7 +131,7 @@ async fn bans(client: &Client, room: &str, output: &Output) -> Result<(), Failur
                 ban.by.clone(),
                 time(&ban.at),
                 ban.until.as_deref().map(time).unwrap_or_default(),
-                ban.reason.as_deref().map(visible).unwrap_or_default(),
+                ban.reason.as_deref().map(escape_text).unwrap_or_default(),
             ]
         });
         rows.collect()
@@ -175,8 +175,8 @@ async fn reports(client: &Client, output: &Output) -> Result<(), Failure> {
                 report.room.clone(),
                 report.seq.to_string(),
                 report.by.clone(),
-                visible(&report.reason),
-                text.map_or_else(|| "(gone)".to_owned(), visible),
+                escape_text(&report.reason),
+                text.map_or_else(|| "(gone)".to_owned(), escape_text),
             ]
         });
         rows.collect()

@@ -8,7 +8,7 @@ use quorate_client::wire::{
 use serde_json::json;
 
 use super::exit::Failure;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate notify add pager --url https://hooks.example.org/8f3a --as alice
@@ -69,7 +69,7 @@ impl Notify {
                 let target = target.expect("clap requires --url or --web-push");
                 client.put_device(&device, &target).await?;
                 output.value(&json!({ "device": device, "added": true }), || {
-                    format!("notifications go to {}", visible(&device))
+                    format!("notifications go to {}", escape_text(&device))
                 })
             }
             Notify::List => {
@@ -81,7 +81,7 @@ impl Notify {
             Notify::Remove { device } => {
                 client.delete_device(&device).await?;
                 output.value(&json!({ "device": device, "removed": true }), || {
-                    format!("no more notifications go to {}", visible(&device))
+                    format!("no more notifications go to {}", escape_text(&device))
                 })
             }
             Notify::Settings {
@@ -98,7 +98,7 @@ impl Notify {
                     settings.quiet_hours = hours.or(settings.quiet_hours.filter(|_| !no_quiet));
                     client.put_notification_settings(&settings).await?;
                 }
-                output.value(&settings, || in_words(&settings))
+                output.value(&settings, || describe_settings(&settings))
             }
             Notify::Key => {
                 let key = client.push_key().await?;
@@ -116,7 +116,7 @@ fn row(device: PushDevice) -> Vec<String> {
     vec![device.device, kind.to_owned(), device.created_at, device.url]
 }
 
-fn in_words(settings: &NotificationSettings) -> String {
+fn describe_settings(settings: &NotificationSettings) -> String {
     let level = match settings.level {
         NotificationLevel::All => "notified of all messages",
         NotificationLevel::Mentions => "notified of mentions and direct messages",

@@ -54,7 +54,7 @@ impl Output {
     pub(crate) fn warn(&self, code: &str, text: &str) {
         let line = match self.format {
             Format::Json => serde_json::json!({ "warning": code, "detail": text }).to_string(),
-            Format::Table => format!("quorate: {}", visible(text)),
+            Format::Table => format!("quorate: {}", escape_text(text)),
         };
         // Ignore write errors: a warning must not make the command fail.
         let _ = writeln!(std::io::stderr(), "{line}");
@@ -67,8 +67,8 @@ impl Output {
             .write_all(bytes)
             .and_then(|()| stdout.flush())
             .map_err(|error| match error.kind() {
-                std::io::ErrorKind::BrokenPipe => Failure::Closed,
-                _ => Failure::Unprinted(error),
+                std::io::ErrorKind::BrokenPipe => Failure::StdoutClosed,
+                _ => Failure::OutputFailed(error),
             })
     }
 }
@@ -83,7 +83,7 @@ fn table(header: &[&str], rows: Vec<Vec<String>>) -> String {
         table.set_header(header.iter().map(|name| name.to_uppercase()).collect::<Vec<_>>());
     }
     for row in rows {
-        table.add_row(row.iter().map(|cell| visible_name(cell)).collect::<Vec<_>>());
+        table.add_row(row.iter().map(|cell| escape_name(cell)).collect::<Vec<_>>());
     }
     if let Some(first) = table.column_mut(0) {
         first.set_padding((0, 1));
@@ -96,7 +96,7 @@ fn table(header: &[&str], rows: Vec<Vec<String>>) -> String {
 }
 
 /// Like `visible`, but also escapes invisible characters, so that different names never look the same.
-pub(crate) fn visible_name(name: &str) -> String {
+pub(crate) fn escape_name(name: &str) -> String {
     let mut shown = String::with_capacity(name.len());
     for (c, unseen) in unseen::characters(name) {
         match unseen {
@@ -104,18 +104,18 @@ pub(crate) fn visible_name(name: &str) -> String {
             false => shown.push(c),
         }
     }
-    visible(&shown)
+    escape_text(&shown)
 }
 
 /// Returns `text` as one line with control characters escaped, so that text from other users cannot control the
 /// terminal.
-pub(crate) fn visible(text: &str) -> String {
+pub(crate) fn escape_text(text: &str) -> String {
     let mut visible = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
             '\n' => visible.push('⏎'),
             '\t' => visible.push(' '),
-            c if steers(c) => visible.extend(c.escape_unicode()),
+            c if is_terminal_control(c) => visible.extend(c.escape_unicode()),
             c => visible.push(c),
         }
     }
@@ -123,10 +123,10 @@ pub(crate) fn visible(text: &str) -> String {
 }
 
 /// Formats JSON with control characters escaped. Uses JSON escapes, so the output still parses to the same value.
-pub(crate) fn visible_json(value: &serde_json::Value) -> String {
+pub(crate) fn escape_json(value: &serde_json::Value) -> String {
     let mut visible = String::new();
     for c in value.to_string().chars() {
-        match steers(c) {
+        match is_terminal_control(c) {
             true => visible.push_str(&format!("\\u{:04x}", u32::from(c))),
             false => visible.push(c),
         }
@@ -135,7 +135,7 @@ pub(crate) fn visible_json(value: &serde_json::Value) -> String {
 }
 
 /// Returns whether `c` is a control character or a bidirectional mark that reorders the displayed text.
-fn steers(c: char) -> bool {
+fn is_terminal_control(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
@@ -145,12 +145,12 @@ mod tests {
 
     #[test]
     fn control_characters_are_written_out() {
-        assert_eq!(visible("a\u{1b}[31mb\r\nc\td"), "a\\u{1b}[31mb\\u{d}⏎c d");
-        assert_eq!(visible("张三 é 🙂"), "张三 é 🙂");
-        assert_eq!(visible("a\u{202e}b"), "a\\u{202e}b");
-        assert_eq!(visible_json(&"a\u{202e}\u{9b}\n".into()), r#""a\u202e\u009b\n""#);
-        assert_eq!(visible_name("kim\u{200b}"), "kim\\u{200b}");
-        assert_eq!(visible_name("👩\u{200d}🚀"), "👩\u{200d}🚀");
+        assert_eq!(escape_text("a\u{1b}[31mb\r\nc\td"), "a\\u{1b}[31mb\\u{d}⏎c d");
+        assert_eq!(escape_text("张三 é 🙂"), "张三 é 🙂");
+        assert_eq!(escape_text("a\u{202e}b"), "a\\u{202e}b");
+        assert_eq!(escape_json(&"a\u{202e}\u{9b}\n".into()), r#""a\u202e\u009b\n""#);
+        assert_eq!(escape_name("kim\u{200b}"), "kim\\u{200b}");
+        assert_eq!(escape_name("👩\u{200d}🚀"), "👩\u{200d}🚀");
     }
 
     #[test]

@@ -18,13 +18,13 @@ pub(crate) struct Password {
     pub(crate) text: String,
     /// The password prefixed with the input's byte order mark, if it has one. Earlier releases set passwords in this
     /// form.
-    pub(crate) with_mark: Option<String>,
+    pub(crate) with_bom: Option<String>,
 }
 
 pub(crate) fn read() -> Result<Password, Failure> {
     let stdin = std::io::stdin();
     let silent = match stdin.is_terminal() {
-        true => Some(Silence::begin()?),
+        true => Some(EchoOff::begin()?),
         false => None,
     };
     let line = read_line(stdin.lock());
@@ -69,18 +69,18 @@ fn read_line(input: impl BufRead) -> Result<Password, Failure> {
     }
     Ok(Password {
         text: line.to_owned(),
-        with_mark: bytes
+        with_bom: bytes
             .starts_with("\u{feff}".as_bytes())
             .then(|| format!("\u{feff}{line}")),
     })
 }
 
 /// A guard that turns off the terminal's echo until it is dropped.
-struct Silence {
+struct EchoOff {
     before: Termios,
 }
 
-impl Silence {
+impl EchoOff {
     fn begin() -> Result<Self, Failure> {
         let mut stderr = std::io::stderr();
         let asked = stderr.write_all(b"Password: ").and_then(|()| stderr.flush());
@@ -94,7 +94,7 @@ impl Silence {
     }
 }
 
-impl Drop for Silence {
+impl Drop for EchoOff {
     fn drop(&mut self) {
         // This fails only if the terminal is gone, and then there is nothing to restore.
         let _ = tcsetattr(std::io::stdin().as_fd(), SetArg::TCSAFLUSH, &self.before);
@@ -119,7 +119,7 @@ mod tests {
         assert_eq!(read_line(&wide[..]).expect("a password").text, "上 tea");
         let marked = read_line("\u{feff}tea\n".as_bytes()).expect("a password");
         assert_eq!(
-            (&*marked.text, marked.with_mark.as_deref()),
+            (&*marked.text, marked.with_bom.as_deref()),
             ("tea", Some("\u{feff}tea"))
         );
         for text in ["", "\n", "\r\n"] {

@@ -9,9 +9,9 @@ use super::exit::Failure;
 use super::output::Output;
 
 /// The maximum number of queued print jobs. Further jobs are dropped.
-const LOG_MAX: usize = 256;
+const QUEUED_JOBS_MAX: usize = 256;
 /// How long a command waits at exit for its queued output to be written.
-const FLUSH_WITHIN: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Job = Box<dyn FnOnce(&Output) + Send>;
 
@@ -21,7 +21,7 @@ pub(crate) struct Printer {
 
 impl Printer {
     pub(crate) fn start(output: &Output) -> Self {
-        let (jobs, taken) = mpsc::sync_channel::<Job>(LOG_MAX);
+        let (jobs, taken) = mpsc::sync_channel::<Job>(QUEUED_JOBS_MAX);
         let output = Output::new(output.format());
         // The thread is never joined, because it may be blocked in a write when the process exits.
         std::thread::spawn(move || taken.into_iter().for_each(|job| job(&output)));
@@ -50,6 +50,6 @@ impl Printer {
     }
 
     pub(crate) async fn flush(&self) {
-        let _ = tokio::time::timeout(FLUSH_WITHIN, self.print(|_| Ok(()))).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.print(|_| Ok(()))).await;
     }
 }

@@ -9,14 +9,14 @@ use indicatif::{ProgressBar, ProgressStyle};
 const LINE_PAUSE: Duration = Duration::from_secs(3);
 
 pub(crate) struct Progress {
-    shown: Shown,
+    shown: Renderer,
     began: Instant,
     total: u64,
     /// The position at which this run started. Earlier work does not count towards the rate.
     start: u64,
 }
 
-enum Shown {
+enum Renderer {
     Bar(ProgressBar),
     Lines {
         what: String,
@@ -40,9 +40,9 @@ impl Progress {
             bar.set_style(style);
             bar.set_message(what.to_owned());
             bar.reset_eta();
-            Shown::Bar(bar)
+            Renderer::Bar(bar)
         } else {
-            Shown::Lines {
+            Renderer::Lines {
                 what: what.to_owned(),
                 unit,
                 last: now,
@@ -56,11 +56,11 @@ impl Progress {
         }
     }
 
-    pub(crate) fn at(&mut self, position: u64) {
+    pub(crate) fn set_position(&mut self, position: u64) {
         let rate = rate(position - self.start, self.began.elapsed());
         match &mut self.shown {
-            Shown::Bar(bar) => bar.set_position(position),
-            Shown::Lines { what, unit, last } if last.elapsed() >= LINE_PAUSE => {
+            Renderer::Bar(bar) => bar.set_position(position),
+            Renderer::Lines { what, unit, last } if last.elapsed() >= LINE_PAUSE => {
                 *last = Instant::now();
                 let total = self.total;
                 let _ = writeln!(
@@ -68,14 +68,14 @@ impl Progress {
                     "{what}: {position} of {total} {unit}, {rate} {unit}/s"
                 );
             }
-            Shown::Lines { .. } => {}
+            Renderer::Lines { .. } => {}
         }
     }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
-        if let Shown::Bar(bar) = &self.shown {
+        if let Renderer::Bar(bar) = &self.shown {
             bar.finish_and_clear();
         }
     }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::exit::Failure;
 use super::lock::ms;
-use super::output::{Output, visible_json, visible_name};
+use super::output::{Output, escape_json, escape_name};
 use super::{input, lists, parse_time};
 
 const EXAMPLES: &str = "\
@@ -27,7 +27,7 @@ Only admins and services may use records. A value is JSON of up to 64 KiB. To ch
 `quorate txn`.";
 
 /// The maximum number of characters of a value that a table shows.
-const VALUE_SHOWN: usize = 80;
+const VALUE_CHARS_MAX: usize = 80;
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -43,7 +43,7 @@ pub(crate) enum Record {
         #[arg(allow_negative_numbers = true)]
         value: String,
         /// Delete the record automatically after this time, such as 90s, 12h or 7d
-        #[arg(long, value_name = "TIME", value_parser = parse_life)]
+        #[arg(long, value_name = "TIME", value_parser = parse_record_ttl)]
         ttl: Option<Duration>,
         /// Write only if the record's current revision is REV
         #[arg(long, value_name = "REV", conflicts_with = "if_absent")]
@@ -86,7 +86,7 @@ pub(crate) struct Fence {
 }
 
 impl Fence {
-    pub(crate) fn around(&self, client: Client) -> Client {
+    pub(crate) fn apply_to(&self, client: Client) -> Client {
         match &self.if_lock {
             Some((lock, token)) => client.under_lock(lock, *token),
             None => client,
@@ -99,7 +99,7 @@ impl Record {
         match self {
             Record::Get { collection, key } => {
                 let record = client.record(&collection, &key).await?;
-                output.value(&record, || visible_json(&record.value))
+                output.value(&record, || escape_json(&record.value))
             }
             Record::Put {
                 collection,
@@ -119,9 +119,9 @@ impl Record {
                     None if if_absent => WriteIf::Absent,
                     None => WriteIf::Always,
                 };
-                let record = fence.around(client).put_record(&collection, &key, &new, when).await?;
+                let record = fence.apply_to(client).put_record(&collection, &key, &new, when).await?;
                 output.value(&record, || {
-                    format!("record {} has rev {}", visible_name(&key), record.rev)
+                    format!("record {} has rev {}", escape_name(&key), record.rev)
                 })
             }
             Record::Delete {
@@ -130,9 +130,9 @@ impl Record {
                 if_rev,
                 fence,
             } => {
-                fence.around(client).delete_record(&collection, &key, if_rev).await?;
+                fence.apply_to(client).delete_record(&collection, &key, if_rev).await?;
                 output.value(&json!({ "collection": collection, "deleted": key }), || {
-                    format!("record {} deleted", visible_name(&key))
+                    format!("record {} deleted", escape_name(&key))
                 })
             }
             Record::List {
@@ -181,14 +181,14 @@ fn row(record: &wire::Record) -> Vec<String> {
 /// Formats `value` as JSON, shortened to fit a table cell.
 pub(crate) fn abridged(value: &Value) -> String {
     let text = value.to_string();
-    match text.char_indices().nth(VALUE_SHOWN) {
+    match text.char_indices().nth(VALUE_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }
 }
 
 /// Parses a ttl like other durations, but also accepts whole hours and days. The node checks the limits.
-fn parse_life(text: &str) -> Result<Duration, String> {
+fn parse_record_ttl(text: &str) -> Result<Duration, String> {
     let whole = |unit: char, seconds: u64| {
         let count: u32 = text.strip_suffix(unit)?.parse().ok()?;
         Some(Duration::from_secs(u64::from(count) * seconds))
@@ -210,14 +210,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lives_have_units_and_a_locks_name_may_have_colons() {
+    fn ttls_have_units_and_lock_names_may_have_colons() {
         for (text, ms) in [("500ms", 500), ("90", 90_000), ("12h", 43_200_000), ("7d", 604_800_000)] {
-            assert_eq!(parse_life(text), Ok(Duration::from_millis(ms)));
+            assert_eq!(parse_record_ttl(text), Ok(Duration::from_millis(ms)));
         }
         assert!(
             ["", "d", "-1h", "1.5d", "1w"]
                 .iter()
-                .all(|text| parse_life(text).is_err())
+                .all(|text| parse_record_ttl(text).is_err())
         );
         assert_eq!(parse_fence("a:b:7"), Ok(("a:b".to_owned(), 7)));
         assert!(

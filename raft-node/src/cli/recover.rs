@@ -8,7 +8,7 @@ use quorate_storage::node_dir::NodeDir;
 use raft_node::recovery::{Survivor, recover};
 use serde::Serialize;
 
-use super::backup::{begins_us, give_to_owner, next_steps};
+use super::backup::{chown_to_dir_owner, cluster_start_us, next_steps};
 use super::exit::Failure;
 use super::output::Output;
 
@@ -43,17 +43,17 @@ pub(crate) struct Recover {
 
 #[derive(Debug, Serialize)]
 struct Report {
-    directories: Vec<Found>,
+    directories: Vec<DirectoryReport>,
     /// The directory with the most up-to-date log.
     best: String,
     /// Sentences that explain which data may be lost.
     unknown: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    recovered: Option<Done>,
+    recovered: Option<RecoveryResult>,
 }
 
 #[derive(Debug, Serialize)]
-struct Found {
+struct DirectoryReport {
     directory: String,
     node: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -70,7 +70,7 @@ struct Found {
 }
 
 #[derive(Debug, Serialize)]
-struct Done {
+struct RecoveryResult {
     into: String,
     /// The number of log entries that recovery applied because the node had not applied them yet.
     entries_applied: u64,
@@ -103,9 +103,9 @@ impl Recover {
             output.warn("refused", &text);
         }
         let mut report = Report {
-            directories: survivors.iter().map(found).collect(),
+            directories: survivors.iter().map(directory_report).collect(),
             best: best.dir.display().to_string(),
-            unknown: unknown(best, startable),
+            unknown: data_loss_warnings(best, startable),
             recovered: None,
         };
         if let Some(into) = &self.into {
@@ -122,15 +122,15 @@ impl Recover {
                     best.voters.len()
                 )));
             }
-            let begins_us = begins_us(best.written_ms.unwrap_or_default(), output);
+            let begins_us = cluster_start_us(best.written_ms.unwrap_or_default(), output);
             let done = recover(best, &survivors, into, begins_us)
                 .await
                 .map_err(Failure::Local)?;
-            give_to_owner(into).map_err(Failure::local)?;
-            report.recovered = Some(Done {
+            chown_to_dir_owner(into).map_err(Failure::local)?;
+            report.recovered = Some(RecoveryResult {
                 into: into.display().to_string(),
                 entries_applied: done.entries,
-                ends_at: shown(done.last),
+                ends_at: format_log_id(done.last),
                 files_lost: done.files_lost,
                 left_out: done.left_out,
             });
@@ -138,7 +138,7 @@ impl Recover {
         let printed = output.value(&report, || text(&report));
         // Damage that was reported beforehand is part of the accepted loss. Any other damage is an error.
         match &report.recovered {
-            Some(Done {
+            Some(RecoveryResult {
                 into,
                 left_out: Some(why),
                 ..
@@ -168,14 +168,14 @@ fn check_same_cluster(survivors: &[Survivor]) -> Result<(), Failure> {
     }
 }
 
-fn found(survivor: &Survivor) -> Found {
-    Found {
+fn directory_report(survivor: &Survivor) -> DirectoryReport {
+    DirectoryReport {
         directory: survivor.dir.display().to_string(),
         node: survivor.node,
         cluster_id: survivor.cluster_id.clone(),
         voters: survivor.voters.clone(),
-        log_ends_at: shown(survivor.last),
-        known_committed: shown(survivor.committed),
+        log_ends_at: format_log_id(survivor.last),
+        known_committed: format_log_id(survivor.committed),
         last_written_at: survivor.written_ms.and_then(time),
         led: survivor.led(),
         damage: survivor.log_lost.clone(),
@@ -183,7 +183,7 @@ fn found(survivor: &Survivor) -> Found {
 }
 
 /// Returns the warnings about data that recovering from `best` may lose. `left` is the number of nodes that can start.
-fn unknown(best: &Survivor, left: usize) -> Vec<String> {
+fn data_loss_warnings(best: &Survivor, left: usize) -> Vec<String> {
     let mut unknown = Vec::new();
     let (voters, quorum) = (best.voters.len(), best.quorum());
     if voters > 1 && left >= quorum {
@@ -193,8 +193,8 @@ fn unknown(best: &Survivor, left: usize) -> Vec<String> {
         return unknown;
     }
     let end = best.written_ms.and_then(time).map_or_else(
-        || format!("entry {}", shown(best.last)),
-        |time| format!("entry {}, written at {time}", shown(best.last)),
+        || format!("entry {}", format_log_id(best.last)),
+        |time| format!("entry {}, written at {time}", format_log_id(best.last)),
     );
     if voters > 1 && !is_refused(best) {
         // The others may be on machines that this command cannot see.
@@ -217,7 +217,7 @@ fn unknown(best: &Survivor, left: usize) -> Vec<String> {
     if best.last > best.committed {
         unknown.push(format!(
             "entries after {} may never have been acknowledged. They are kept in case they were",
-            shown(best.committed)
+            format_log_id(best.committed)
         ));
     }
     if let Some(lost) = &best.log_lost {
@@ -261,7 +261,7 @@ fn text(report: &Report) -> String {
     lines.join("\n")
 }
 
-fn shown(id: Option<LogId>) -> String {
+fn format_log_id(id: Option<LogId>) -> String {
     id.map_or_else(|| "none".to_owned(), |id| id.to_string())
 }
 

@@ -133,7 +133,7 @@ pub(crate) enum Join {
 
 /// The caller on whose behalf `room join` and `room leave` act.
 #[derive(Debug)]
-pub(crate) enum Who {
+pub(crate) enum Caller {
     User(String),
     /// The token's user, whose name must be fetched from the cluster.
     HasToken,
@@ -141,11 +141,11 @@ pub(crate) enum Who {
 }
 
 impl Room {
-    pub(crate) async fn run(self, client: Client, who: Who, output: &Output) -> Result<(), Failure> {
+    pub(crate) async fn run(self, client: Client, who: Caller, output: &Output) -> Result<(), Failure> {
         let acting = async || match who {
-            Who::User(user) => Ok(user),
-            Who::HasToken => who_asks(&client).await,
-            Who::Root => Err(is_root()),
+            Caller::User(user) => Ok(user),
+            Caller::HasToken => current_user(&client).await,
+            Caller::Root => Err(root_is_not_a_member()),
         };
         match self {
             Room::Create {
@@ -237,14 +237,14 @@ impl Room {
 }
 
 /// Returns the name of the token's user. Fails for root, which cannot be a member.
-async fn who_asks(client: &Client) -> Result<String, Failure> {
+async fn current_user(client: &Client) -> Result<String, Failure> {
     match client.me().await?.user {
-        user if user == names::ROOT => Err(is_root()),
+        user if user == names::ROOT => Err(root_is_not_a_member()),
         user => Ok(user),
     }
 }
 
-fn is_root() -> Failure {
+fn root_is_not_a_member() -> Failure {
     Failure::Usage("root cannot be a room member: act as a user, with --as USER or a user's --token".into())
 }
 
@@ -315,7 +315,10 @@ fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
             room.join
                 .map(|join| vec!["join".into(), format!("{join:?}").to_lowercase()]),
         );
-        rows.extend(room.retention.map(|kept| vec!["keeps".into(), keeps(kept)]));
+        rows.extend(
+            room.retention
+                .map(|kept| vec!["keeps".into(), describe_retention(kept)]),
+        );
         rows.extend([
             vec!["created".into(), format!("{} by {}", room.created_at, room.created_by)],
             vec!["members".into(), room.member_count.to_string()],
@@ -326,7 +329,7 @@ fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
     })
 }
 
-fn keeps(retention: wire::Retention) -> String {
+fn describe_retention(retention: wire::Retention) -> String {
     let wire::Retention { age_ms, messages } = retention;
     let messages = messages.map(|messages| format!("the newest {messages} messages"));
     let age = age_ms.map(|ms| match ms / 3_600_000 {

@@ -16,7 +16,7 @@ pub(super) const VARIABLE: &str = "QUORATE_ROOT_TOKEN";
 /// The maximum number of tokens. A rotation needs only two, so a file with more than this is probably the wrong file.
 const TOKENS_MAX: usize = 8;
 /// How often the file is read. A change applies only after two identical reads in a row, to skip half-written files.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Loads the tokens and returns the first, which is set to accept the others too. Returns `None` if none are
 /// configured.
@@ -32,7 +32,7 @@ pub(super) fn find(file: Option<&Path>, variable: Option<String>) -> Result<Opti
 }
 
 /// Returns the first token in `content`, so that `QUORATE_TOKEN=$(cat FILE)` works for a file with several lines.
-pub(super) fn first_of(content: String) -> String {
+pub(super) fn first_token(content: String) -> String {
     let first = lines(content.as_bytes())
         .ok()
         .and_then(|lines| lines.into_iter().next());
@@ -70,7 +70,7 @@ fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
 }
 
 /// Keeps `root` in sync with the token file until the process exits. Uses its own thread, because the disk may hang.
-pub(super) fn keep_current(path: PathBuf, root: RootToken) -> std::io::Result<()> {
+pub(super) fn watch_file(path: PathBuf, root: RootToken) -> std::io::Result<()> {
     // A pipe can be read only once.
     if !path.is_file() {
         return Ok(());
@@ -78,8 +78,8 @@ pub(super) fn keep_current(path: PathBuf, root: RootToken) -> std::io::Result<()
     let mut watch = Watch::new(path, root);
     let work = move || {
         loop {
-            watch.look();
-            std::thread::sleep(LOOK_EVERY);
+            watch.poll();
+            std::thread::sleep(POLL_INTERVAL);
         }
     };
     std::thread::Builder::new()
@@ -88,14 +88,14 @@ pub(super) fn keep_current(path: PathBuf, root: RootToken) -> std::io::Result<()
         .map(drop)
 }
 
-type Reading = Result<Vec<RootToken>, String>;
+type ReadResult = Result<Vec<RootToken>, String>;
 
 struct Watch {
     path: PathBuf,
     root: RootToken,
-    last: Option<Reading>,
+    last: Option<ReadResult>,
     /// The last result that was applied or logged as a warning.
-    settled: Option<Reading>,
+    settled: Option<ReadResult>,
 }
 
 impl Watch {
@@ -108,7 +108,7 @@ impl Watch {
         }
     }
 
-    fn look(&mut self) {
+    fn poll(&mut self) {
         // A lone line with a new leading `#` is a commented-out token, and must not be accepted as a token.
         let is_comment = |token: &RootToken| token.text().starts_with('#') && !self.root.accepts(token.text());
         let reading = read(&self.path).and_then(|tokens| match tokens.iter().any(is_comment) {
@@ -135,7 +135,7 @@ impl Watch {
 }
 
 /// Returns a warning if the token looks like a comment, or if users other than the owner can access the file.
-pub(super) fn advice(file: &Path) -> Option<String> {
+pub(super) fn warning(file: &Path) -> Option<String> {
     let metadata = std::fs::metadata(file).ok()?;
     // A pipe can be read only once.
     if metadata.is_file() && read(file).is_ok_and(|tokens| tokens[0].text().starts_with('#')) {
@@ -158,18 +158,18 @@ mod tests {
     const TOKEN: &str = "0123456789abcdef0123456789abcdef";
 
     #[test]
-    fn a_token_that_is_commented_out_does_not_count_with_its_mark() {
+    fn a_commented_out_token_is_not_accepted() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(&file, format!("#{TOKEN}\n")).expect("it is writable");
         let root = RootToken::new(TOKEN).expect("a token");
         let mut watch = Watch::new(file.path().to_owned(), root.clone());
-        (0..3).for_each(|_| watch.look());
+        (0..3).for_each(|_| watch.poll());
         assert!(root.accepts(TOKEN) && !root.accepts(&format!("#{TOKEN}")));
-        assert!(advice(file.path()).is_some_and(|advice| advice.contains("begins with #")));
+        assert!(warning(file.path()).is_some_and(|advice| advice.contains("begins with #")));
     }
 
     #[test]
-    fn the_file_goes_before_the_variable() {
+    fn the_file_overrides_the_variable() {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("token");
         let variable = || Some(TOKEN.replace('0', "x"));
@@ -178,7 +178,7 @@ mod tests {
             format!("\u{feff}{TOKEN} \r\n\r\n"),
             format!("# since May\n{TOKEN}\n"),
         ] {
-            assert_eq!(first_of(text.clone()), TOKEN);
+            assert_eq!(first_token(text.clone()), TOKEN);
             std::fs::write(&path, text).expect("a file");
             let token = find(Some(&path), variable()).expect("a token").expect("it is there");
             assert_eq!(token.text(), TOKEN);
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_one_is_refused_without_being_shown() {
+    fn an_invalid_token_is_refused_without_being_shown() {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("token");
         for text in [
@@ -227,7 +227,7 @@ mod tests {
             (format!("#{old}\n{new}\n"), 2, [false, true]),
         ] {
             std::fs::write(&path, &text).expect("a file");
-            (0..looks).for_each(|_| watch.look());
+            (0..looks).for_each(|_| watch.poll());
             assert_eq!([root.accepts(old), root.accepts(&new)], counting, "{text:?}");
             assert!(!root.accepts(&new[..40]) && !root.accepts(&format!("#{old}")));
         }
@@ -235,13 +235,13 @@ mod tests {
     }
 
     #[test]
-    fn who_else_can_read_it_is_said() {
+    fn loose_permissions_cause_a_warning() {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("token");
         std::fs::write(&path, TOKEN).expect("a file");
         for (mode, warned) in [(0o600, false), (0o400, false), (0o640, true), (0o604, true)] {
             std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).expect("permissions");
-            assert_eq!(advice(&path).is_some(), warned, "{mode:o}");
+            assert_eq!(warning(&path).is_some(), warned, "{mode:o}");
         }
     }
 }

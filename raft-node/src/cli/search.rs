@@ -8,7 +8,7 @@ use quorate_client::wire::{SearchOrder, SearchPage, SearchQuery, SearchResult};
 use super::exit::Failure;
 use super::history::time;
 use super::lists;
-use super::output::{Output, visible, visible_name};
+use super::output::{Output, escape_name, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate search green tea --as ada          both words, in the rooms that ada is a member of
@@ -77,8 +77,8 @@ impl Search {
 }
 
 fn line(SearchResult { room, message, excerpt }: &SearchResult) -> String {
-    let text: String = excerpt.iter().map(|part| visible(&part.text)).collect();
-    let (room, sender) = (visible_name(room), visible_name(&message.sender));
+    let text: String = excerpt.iter().map(|part| escape_text(&part.text)).collect();
+    let (room, sender) = (escape_name(room), escape_name(&message.sender));
     format!(
         "{room} {:>6}  {}  <{sender}> {text}",
         message.seq,

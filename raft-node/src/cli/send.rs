@@ -87,10 +87,10 @@ impl Send {
             }
             let hint = || format!("at line {number} of standard input");
             let text = std::str::from_utf8(without_line_end(&line))
-                .map_err(|_| Failure::Usage("the line is not UTF-8".into()).midway(hint()))?;
+                .map_err(|_| Failure::Usage("the line is not UTF-8".into()).with_hint(hint()))?;
             let client_id = self.client_id.as_ref().map(|id| format!("{id}:{number}"));
             let sent = client.post(&self.room, &self.message(text.to_owned(), client_id)).await;
-            show(&sent.map_err(|error| Failure::from(error).midway(hint()))?, output)?;
+            show(&sent.map_err(|error| Failure::from(error).with_hint(hint()))?, output)?;
         }
         Ok(())
     }

@@ -264,8 +264,8 @@ impl Serve {
             self_replacement::check(&config).map_err(|error| Failure::Usage(error.to_string()))?;
         }
         let mut advice = config.advice();
-        advice.extend(token_file.as_deref().and_then(root_token::advice));
-        advice.extend(issuers::advice(&config.accounts.issuers));
+        advice.extend(token_file.as_deref().and_then(root_token::warning));
+        advice.extend(issuers::warnings(&config.accounts.issuers));
         if self.check {
             logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
             if replace_if_empty {
@@ -278,7 +278,7 @@ impl Serve {
             tracing::warn!("{advice}");
         }
         if let Some((path, root)) = token_file.zip(config.accounts.root_token.clone()) {
-            root_token::keep_current(path, root).map_err(Failure::local)?;
+            root_token::watch_file(path, root).map_err(Failure::local)?;
         }
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(worker_threads.into())
@@ -374,7 +374,7 @@ impl Settings {
             required(self.peer_addr, "peer-addr")?,
         );
         let tls = Tls {
-            client: pair("", self.tls_cert, self.tls_key)?,
+            client: key_files("", self.tls_cert, self.tls_key)?,
             peer: peer_files(self.peer_tls_cert, self.peer_tls_key, self.peer_tls_ca)?,
             optional: self.tls_optional.unwrap_or(false),
             ca_file: None,
@@ -469,7 +469,7 @@ impl Settings {
 }
 
 /// Requires a certificate and its key to be given together or not at all. `of` is the prefix of the settings' names.
-fn pair(of: &str, cert: Option<PathBuf>, key: Option<PathBuf>) -> Result<Option<KeyFiles>, InvalidConfig> {
+fn key_files(of: &str, cert: Option<PathBuf>, key: Option<PathBuf>) -> Result<Option<KeyFiles>, InvalidConfig> {
     match (cert, key) {
         (None, None) => Ok(None),
         (cert, key) => Ok(Some(KeyFiles {
@@ -484,7 +484,7 @@ fn peer_files(
     key: Option<PathBuf>,
     ca: Option<PathBuf>,
 ) -> Result<Option<PeerFiles>, InvalidConfig> {
-    match (pair("peer-", cert, key)?, ca) {
+    match (key_files("peer-", cert, key)?, ca) {
         (None, None) => Ok(None),
         (own, ca) => Ok(Some(PeerFiles {
             own: required(own, "peer-tls-cert")?,
@@ -623,7 +623,7 @@ mod tests {
     }
 
     #[test]
-    fn the_line_wins_over_the_file_and_the_file_over_the_defaults() {
+    fn flags_override_the_file_and_the_file_overrides_defaults() {
         let config = file().into_config().expect("a good configuration");
         assert_eq!(config.data_dir, Path::new("file"));
         assert_eq!(
@@ -687,7 +687,7 @@ mod tests {
     }
 
     #[test]
-    fn the_documented_settings_are_those_that_there_are() {
+    fn the_documentation_lists_exactly_the_existing_settings() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/CLI.md");
         let text = std::fs::read_to_string(path).expect("docs/CLI.md is readable");
         let (_, section) = text.split_once("## Settings of a node").expect("the section");
@@ -730,7 +730,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_and_other_systems_need_accounts() {
+    fn cors_origins_and_issuers_require_auth() {
         let origin = line(&["--cors-origin", "https://app.example.org/"]).or(file());
         let error = origin.into_config().expect_err("cors-origin requires --auth on");
         assert!(error.to_string().contains("--auth on"), "{error}");

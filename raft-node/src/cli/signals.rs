@@ -31,6 +31,6 @@ impl Signals {
 }
 
 /// Returns the exit code that shells use for a command killed by `signal`: 128 plus its number.
-pub(crate) fn exit_by(signal: Signal) -> Failure {
+pub(crate) fn signal_exit_code(signal: Signal) -> Failure {
     Failure::Exit(128 + signal as u8)
 }

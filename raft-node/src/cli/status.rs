@@ -6,7 +6,7 @@ use quorate_client::Client;
 use quorate_client::wire::{ChangeStep, Cluster, ClusterNode};
 
 use super::exit::Failure;
-use super::output::{Format, Output, visible};
+use super::output::{Format, Output, escape_text};
 use super::{node, verify};
 
 const EXAMPLES: &str = "\
@@ -17,8 +17,8 @@ Examples:
 Exits with 1 if the cluster has no leader. With --verify, exits with 1 unless all nodes have the same data.";
 
 /// How long to wait for a node that has just started to learn of the leader. Spans several heartbeats.
-const SETTLED_WITHIN: Duration = Duration::from_secs(2);
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(50);
+const LEADER_WAIT_MAX: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -33,22 +33,22 @@ impl Status {
         if self.verify {
             verify::run(client, timeout, output).await
         } else {
-            show(&settled(&client).await?, output)
+            show(&cluster_status(&client).await?, output)
         }
     }
 }
 
 /// Fetches the cluster status. A node that has just started may list another node as leader before it has received a
 /// heartbeat from it. In that case, retries briefly until the node knows the leader itself.
-pub(super) async fn settled(client: &Client) -> Result<Cluster, Failure> {
-    let until = Instant::now() + SETTLED_WITHIN;
+pub(super) async fn cluster_status(client: &Client) -> Result<Cluster, Failure> {
+    let until = Instant::now() + LEADER_WAIT_MAX;
     loop {
         let cluster = client.cluster().await?;
         let about_to_know = cluster.leader.is_none() && cluster.nodes.iter().any(|node| node.state == "leader");
         if !about_to_know || Instant::now() >= until {
             return Ok(cluster);
         }
-        tokio::time::sleep(ASK_AGAIN_AFTER).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -80,7 +80,7 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
 
 /// Returns one line for each node that has a problem.
 fn problems(cluster: &Cluster) -> String {
-    let line = |node: &ClusterNode| Some(format!("\nnode {}: {}", node.id, visible(node.problem.as_ref()?)));
+    let line = |node: &ClusterNode| Some(format!("\nnode {}: {}", node.id, escape_text(node.problem.as_ref()?)));
     cluster.nodes.iter().filter_map(line).collect()
 }
 
@@ -90,7 +90,7 @@ fn changes(cluster: &Cluster) -> String {
         .changes
         .iter()
         .filter(|change| change.step != ChangeStep::Done)
-        .map(|change| format!("\n{}", visible(&node::in_words(change))));
+        .map(|change| format!("\n{}", escape_text(&node::describe_change(change))));
     lines.collect()
 }
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::exit::Failure;
 use super::following::{Outage, until_ctrl_c};
 use super::history::{line, time};
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate tail lobby                         the last 10 messages, then new ones
@@ -40,7 +40,7 @@ impl Tail {
         }
         loop {
             let page = client.history(room, &PageFrom::Newest, 1, Level::Linearizable).await;
-            if let Some(page) = outage.outlast(page)? {
+            if let Some(page) = outage.tolerate(page)? {
                 return Ok(page.last_seq.saturating_sub(self.last));
             }
         }
@@ -60,7 +60,7 @@ impl Tail {
             None => client.feed(None)?,
         };
         loop {
-            if let Some(event) = outage.outlast(stream.next().await)? {
+            if let Some(event) = outage.tolerate(stream.next().await)? {
                 show(&event.body, self.room.is_none(), output)?;
             }
         }
@@ -76,14 +76,14 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
     match event {
         EventBody::Message(message) => output.value(message, || of(&message.room, line(message))),
         EventBody::Edited(edited) => output.value(
-            &Told {
+            &TaggedEvent {
                 event: "edit",
                 data: edited,
             },
             || of(&edited.room, edited_line(edited)),
         ),
         EventBody::Redacted(redacted) => output.value(
-            &Told {
+            &TaggedEvent {
                 event: "redact",
                 data: redacted,
             },
@@ -91,7 +91,7 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
         ),
         EventBody::Change { event, data } if with_room && event == "left" => {
             let room = data["room"].as_str().unwrap_or_default();
-            output.value(&Told { event: "left", data }, || {
+            output.value(&TaggedEvent { event: "left", data }, || {
                 of(room, "** you are no member any more".to_owned())
             })
         }
@@ -101,7 +101,7 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
 
 /// The JSON form of an event that is not a message. A program that wants only messages can skip objects with `event`.
 #[derive(Serialize)]
-struct Told<'a, T> {
+struct TaggedEvent<'a, T> {
     event: &'static str,
     #[serde(flatten)]
     data: &'a T,
@@ -109,7 +109,7 @@ struct Told<'a, T> {
 
 fn edited_line(edited: &Edited) -> String {
     let text = match &edited.text {
-        Some(text) => visible(text),
+        Some(text) => escape_text(text),
         None => "(redacted since)".to_owned(),
     };
     let at = edited.edited_at.as_deref().map(time).unwrap_or_default();
@@ -139,7 +139,7 @@ mod tests {
             edited_line(&edited),
             "     7  2026-01-02 03:04:05  ** edited: a⏎\\u{1b}b"
         );
-        let told = serde_json::to_value(Told {
+        let told = serde_json::to_value(TaggedEvent {
             event: "edit",
             data: &edited,
         })

@@ -9,12 +9,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 /// The status and body of a response. A null body is sent as empty. `None` closes the connection without a response.
-pub(crate) type Answer = Option<(u16, Value)>;
+pub(crate) type FakeResponse = Option<(u16, Value)>;
 
 /// Starts a fake node 1 and returns its URL. It calls `answer(method, path with query, body)` for each request.
 pub(crate) async fn serve<F>(answer: F) -> String
 where
-    F: Fn(&str, &str, &[u8]) -> Answer + Send + Sync + 'static,
+    F: Fn(&str, &str, &[u8]) -> FakeResponse + Send + Sync + 'static,
 {
     serve_as(move |method, path, body| (1, answer(method, path, body))).await
 }
@@ -22,14 +22,14 @@ where
 /// Like `serve`, but `answer` also returns the id of the responding node, to simulate a load balancer.
 pub(crate) async fn serve_as<F>(answer: F) -> String
 where
-    F: Fn(&str, &str, &[u8]) -> (u64, Answer) + Send + Sync + 'static,
+    F: Fn(&str, &str, &[u8]) -> (u64, FakeResponse) + Send + Sync + 'static,
 {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("an address"));
     let answer = Arc::new(answer);
     tokio::spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {
-            tokio::spawn(converse(socket, answer.clone()));
+            tokio::spawn(serve_connection(socket, answer.clone()));
         }
     });
     url
@@ -60,9 +60,9 @@ pub(crate) fn refusal(status: u16, code: &str) -> (u16, Value) {
 }
 
 /// Serves one request, and then closes the connection.
-async fn converse<F>(mut socket: TcpStream, answer: Arc<F>) -> Option<()>
+async fn serve_connection<F>(mut socket: TcpStream, answer: Arc<F>) -> Option<()>
 where
-    F: Fn(&str, &str, &[u8]) -> (u64, Answer),
+    F: Fn(&str, &str, &[u8]) -> (u64, FakeResponse),
 {
     let mut bytes = Vec::new();
     let (head, body) = loop {

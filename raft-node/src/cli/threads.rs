@@ -8,7 +8,7 @@ use quorate_client::wire::{ThreadList, ThreadPage};
 use super::exit::Failure;
 use super::history::line;
 use super::lists;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate send lobby 'It is.' --thread 17 --as bob   reply in the thread of message 17
@@ -42,7 +42,7 @@ impl Threads {
                     thread.replies.to_string(),
                     thread.unread.to_string(),
                     thread.message.sender.clone(),
-                    text.map_or_else(|| "(redacted)".to_owned(), visible),
+                    text.map_or_else(|| "(redacted)".to_owned(), escape_text),
                 ]
             });
             rows.collect()

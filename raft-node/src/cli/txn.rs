@@ -7,7 +7,7 @@ use quorate_client::wire::{self, TxnOutcome};
 
 use super::exit::Failure;
 use super::input;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 use super::record::Fence;
 
 const EXAMPLES: &str = r#"Examples:
@@ -38,23 +38,23 @@ pub(crate) struct Txn {
 impl Txn {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let txn: wire::Txn = input::json(&self.file)?;
-        let outcome = self.fence.around(client).txn(&txn).await?;
+        let outcome = self.fence.apply_to(client).txn(&txn).await?;
         if !outcome.succeeded && txn.otherwise.is_empty() {
             let why = "a condition does not hold; nothing was written".to_owned();
-            return Err(Failure::No(412, "precondition_failed", why));
+            return Err(Failure::Detected(412, "precondition_failed", why));
         }
-        output.value(&outcome, || in_words(&txn, &outcome))
+        output.value(&outcome, || describe_outcome(&txn, &outcome))
     }
 }
 
-fn in_words(txn: &wire::Txn, outcome: &TxnOutcome) -> String {
+fn describe_outcome(txn: &wire::Txn, outcome: &TxnOutcome) -> String {
     let (operations, ran) = match outcome.succeeded {
         true => (&txn.then, "\"then\" ran"),
         false => (&txn.otherwise, "a condition does not hold, so \"else\" ran"),
     };
     let mut text = format!("{ran}; rev {}", outcome.rev);
     for (operation, result) in operations.iter().zip(&outcome.results) {
-        let (method, path) = (operation.method.as_str(), visible(&operation.path));
+        let (method, path) = (operation.method.as_str(), escape_text(&operation.path));
         text.push_str(&format!("\n{}  {method} {path}", result.status));
     }
     text

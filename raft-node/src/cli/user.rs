@@ -134,7 +134,7 @@ pub(crate) enum User {
 }
 
 impl User {
-    pub(super) fn is_without_token(&self) -> bool {
+    pub(super) fn ignores_token(&self) -> bool {
         matches!(self, User::SetPassword { .. })
     }
 
@@ -315,7 +315,9 @@ pub(crate) fn patch<const N: usize>(fields: [(&str, Option<Value>); N]) -> Resul
         .filter_map(|(name, value)| Some((name.to_owned(), value?)))
         .collect();
     if patch.is_empty() {
-        return Err(Failure::Usage("nothing to update: give at least one option (see --help)".into()));
+        return Err(Failure::Usage(
+            "nothing to update: give at least one option (see --help)".into(),
+        ));
     }
     Ok(patch.into())
 }

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::exit::Failure;
-use super::export::{Target, check_same, lines};
+use super::export::{AtomicFile, check_same_room, lines};
 use super::lists;
 use super::output::Output;
 use super::progress::Progress;
@@ -24,7 +24,7 @@ const SESSION: &str = "quorate user export";
 
 /// The content of `user.json`.
 #[derive(Debug, Serialize)]
-struct Person {
+struct UserData {
     user: User,
     rooms: Vec<Summary>,
     /// The key-value data that the user's apps have stored.
@@ -38,7 +38,7 @@ struct Person {
 }
 
 #[derive(Debug, Serialize)]
-struct Written {
+struct ExportSummary {
     user: String,
     dir: String,
     rooms: usize,
@@ -51,16 +51,16 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
     std::fs::create_dir_all(&messages_dir)
         .map_err(|error| Failure::Usage(format!("failed to create {}: {error}", messages_dir.display())))?;
     let person = match me.id == user.id {
-        true => person(&client, user).await?,
+        true => fetch_user_data(&client, user).await?,
         false => {
             let session = OpenSession {
                 device: Some(SESSION.to_owned()),
                 ..OpenSession::default()
             };
             let session = client.open_session(&user.user, &session).await?;
-            let himself = client.with_token(Some(&session.token))?;
-            let person = person(&himself, user).await;
-            himself.sign_out().await?;
+            let user_client = client.with_token(Some(&session.token))?;
+            let person = fetch_user_data(&user_client, user).await;
+            user_client.sign_out().await?;
             person?
         }
     };
@@ -80,7 +80,7 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
         messages += write_messages(&client, room, person.user.id, &messages_dir).await?;
     }
     write_person(&dir.join("user.json"), &person)?;
-    let written = Written {
+    let written = ExportSummary {
         user: person.user.user,
         dir: dir.display().to_string(),
         rooms: rooms.len(),
@@ -95,26 +95,26 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
 }
 
 /// Fetches the user's private data. The client must be authenticated as that user.
-async fn person(himself: &Client, user: User) -> Result<Person, Failure> {
+async fn fetch_user_data(user_client: &Client, user: User) -> Result<UserData, Failure> {
     let page = async |limit, cursor: Option<String>| {
-        let page = himself.overview(limit, cursor.as_deref()).await?;
+        let page = user_client.overview(limit, cursor.as_deref()).await?;
         Ok((page.rooms, page.next_cursor))
     };
     let rooms = lists::all(None, page).await?;
     let mut data = BTreeMap::new();
-    for key in himself.data_keys().await?.keys {
-        let value = himself.data(&key.key).await?.value;
+    for key in user_client.data_keys().await?.keys {
+        let value = user_client.data(&key.key).await?.value;
         data.insert(key.key, value);
     }
-    let sessions = himself.sessions(None).await?.sessions.into_iter();
-    let identities = himself.identities(&user.user).await?.identities;
-    Ok(Person {
+    let sessions = user_client.sessions(None).await?.sessions.into_iter();
+    let identities = user_client.identities(&user.user).await?.identities;
+    Ok(UserData {
         user,
         rooms,
         data,
-        blocked: himself.blocked().await?.blocked,
-        devices: himself.devices().await?.devices,
-        notifications: himself.notification_settings().await?,
+        blocked: user_client.blocked().await?.blocked,
+        devices: user_client.devices().await?.devices,
+        notifications: user_client.notification_settings().await?,
         sessions: sessions
             .filter(|session| session.device.as_deref() != Some(SESSION))
             .collect(),
@@ -122,8 +122,8 @@ async fn person(himself: &Client, user: User) -> Result<Person, Failure> {
     })
 }
 
-fn write_person(path: &Path, person: &Person) -> Result<(), Failure> {
-    let mut target = Target::create(path)?;
+fn write_person(path: &Path, person: &UserData) -> Result<(), Failure> {
+    let mut target = AtomicFile::create(path)?;
     let mut text = serde_json::to_vec_pretty(person)
         .context("failed to encode user.json")
         .map_err(Failure::Local)?;
@@ -136,7 +136,7 @@ fn write_person(path: &Path, person: &Person) -> Result<(), Failure> {
 /// if there are none.
 async fn write_messages(client: &Client, room: &Room, sender: u64, dir: &Path) -> Result<u64, Failure> {
     let path: PathBuf = dir.join(format!("{}.jsonl", room.room));
-    let mut target: Option<Target> = None;
+    let mut target: Option<AtomicFile> = None;
     let mut progress = Progress::new(&room.room, room.last_seq, 0);
     let (mut written, mut last) = (0, 0);
     while last < room.last_seq {
@@ -144,20 +144,20 @@ async fn write_messages(client: &Client, room: &Room, sender: u64, dir: &Path) -
         let page = client.history(&room.room, &from, PAGE, Level::Linearizable).await?;
         let Some(newest) = page.messages.last() else { break };
         last = newest.seq;
-        let his = page.messages.iter().filter(|message| message.sender_id == Some(sender));
-        let (count, text) = lines(his);
+        let own_messages = page.messages.iter().filter(|message| message.sender_id == Some(sender));
+        let (count, text) = lines(own_messages);
         if count > 0 {
             let target = match &mut target {
                 Some(target) => target,
-                None => target.insert(Target::create(&path)?),
+                None => target.insert(AtomicFile::create(&path)?),
             };
             target.write(&text)?;
             written += count;
         }
-        progress.at(last);
+        progress.set_position(last);
     }
     if let Some(target) = target {
-        check_same(client, room).await?;
+        check_same_room(client, room).await?;
         target.finish()?;
     }
     Ok(written)

@@ -78,7 +78,7 @@ mod tests {
     use crate::cli::testing;
 
     #[tokio::test]
-    async fn only_a_cluster_that_agrees_ends_well() {
+    async fn verify_succeeds_only_if_all_nodes_agree() {
         for (agree, hash) in [(true, "a"), (false, "b")] {
             let url = testing::serve(move |_, path, _| {
                 let nodes = [(Ok("a"), false), (Ok(hash), !agree)];
@@ -96,7 +96,7 @@ mod tests {
             match ended {
                 Ok(()) => assert!(agree),
                 Err(failure) => assert!(
-                    matches!(&failure, Failure::No(409, _, why) if !agree && why.contains("node 2 differs")),
+                    matches!(&failure, Failure::Detected(409, _, why) if !agree && why.contains("node 2 differs")),
                     "{failure:?}"
                 ),
             }

@@ -6,22 +6,22 @@ use tokio::sync::Notify;
 
 /// Flags that ask the compaction task for an immediate snapshot.
 #[derive(Debug, Default)]
-pub struct Compaction {
-    pub(super) asked: AtomicBool,
-    pub(super) room_needed: AtomicBool,
+pub struct CompactionTrigger {
+    pub(super) requested: AtomicBool,
+    pub(super) space_needed: AtomicBool,
     pub(super) wake: Notify,
 }
 
-impl Compaction {
+impl CompactionTrigger {
     /// Requests a snapshot on behalf of an operator.
     pub fn ask(&self) {
-        self.asked.store(true, Ordering::Relaxed);
+        self.requested.store(true, Ordering::Relaxed);
         self.wake.notify_one();
     }
 
     /// Requests a snapshot and the reclaiming of space, because the disk is nearly full.
     pub fn make_room(&self) {
-        self.room_needed.store(true, Ordering::Relaxed);
+        self.space_needed.store(true, Ordering::Relaxed);
         self.wake.notify_one();
     }
 }

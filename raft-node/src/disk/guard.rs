@@ -5,21 +5,21 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use quorate_state_machine::Envelope;
 
-use crate::peers::frame::Survey;
+use crate::peers::frame::MemberPoll;
 
 /// Tracks whether this node, or too many voters, are low on disk space.
 #[derive(Debug, Default)]
 pub struct DiskGuard {
-    pub(super) own: AtomicBool,
+    pub(super) own_low: AtomicBool,
     /// The free bytes above the low-water mark at the last check.
     pub(super) spare: AtomicU64,
     /// Set on the leader when the voters with enough disk space are not a majority.
-    majority: AtomicBool,
+    majority_low: AtomicBool,
 }
 
 impl DiskGuard {
     pub fn is_low(&self) -> bool {
-        self.own.load(Ordering::Relaxed)
+        self.own_low.load(Ordering::Relaxed)
     }
 
     /// Returns whether `bytes` can be written without falling below the low-water mark.
@@ -28,7 +28,7 @@ impl DiskGuard {
     }
 
     fn refuses_growth(&self) -> bool {
-        self.is_low() || self.majority.load(Ordering::Relaxed)
+        self.is_low() || self.majority_low.load(Ordering::Relaxed)
     }
 
     /// Returns whether the leader must refuse this encoded envelope instead of proposing it. Commands that free space
@@ -39,7 +39,7 @@ impl DiskGuard {
     }
 
     /// Updates the guard from a member poll. Called on the leader.
-    pub(crate) fn see_others(&self, voters: &BTreeSet<u64>, survey: &Survey) {
+    pub(crate) fn update_from_poll(&self, voters: &BTreeSet<u64>, survey: &MemberPoll) {
         // A voter that did not answer does not count as low on space. If a majority is unreachable, writes stop anyway.
         let is_low = |id: &&u64| matches!(survey.get(id), Some(Some(answer)) if answer.disk_low);
         let low = voters.iter().filter(is_low).count();
@@ -47,13 +47,16 @@ impl DiskGuard {
     }
 
     /// Clears the result of the member poll. Called on a node that does not lead.
-    pub(crate) fn forget_others(&self) {
+    pub(crate) fn clear_poll(&self) {
         self.set_majority(false);
     }
 
     fn set_majority(&self, low: bool) {
-        if self.majority.swap(low, Ordering::Relaxed) != low {
-            tracing::warn!(low, "the voters' disk status changed; writes are refused while too many are nearly full");
+        if self.majority_low.swap(low, Ordering::Relaxed) != low {
+            tracing::warn!(
+                low,
+                "the voters' disk status changed; writes are refused while too many are nearly full"
+            );
         }
     }
 }

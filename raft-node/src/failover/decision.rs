@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_has_to_have_lost_it() {
+    fn a_majority_must_have_lost_the_leader() {
         assert_eq!(candidate(&three(), &lost([])), None);
         assert_eq!(candidate(&three(), &lost([(2, at(1, 9))])), None);
         assert_eq!(candidate(&three(), &lost([(2, at(1, 9)), (3, at(1, 9))])), Some(2));

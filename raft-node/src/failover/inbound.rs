@@ -14,7 +14,7 @@ struct Shared {
     /// The lock is held only for a look-up, never across an await.
     links: Mutex<Links>,
     /// Changes whenever a connection opens or closes.
-    news: watch::Sender<u64>,
+    changed: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -25,14 +25,14 @@ struct Links {
 
 /// A guard for one connection. It is dropped when the connection has closed and all its requests have been processed.
 #[derive(Debug)]
-pub struct Linked {
+pub struct InboundGuard {
     inbound: Inbound,
     node: u64,
     number: u64,
 }
 
 impl Inbound {
-    pub fn enter(&self, node: u64) -> Arc<Linked> {
+    pub fn enter(&self, node: u64) -> Arc<InboundGuard> {
         let number = {
             let mut links = self.lock();
             let number = links.next;
@@ -40,8 +40,8 @@ impl Inbound {
             links.of_node.entry(node).or_default().insert(number);
             number
         };
-        self.tell();
-        Arc::new(Linked {
+        self.notify();
+        Arc::new(InboundGuard {
             inbound: self.clone(),
             node,
             number,
@@ -60,12 +60,12 @@ impl Inbound {
         oldest.is_some_and(|number| *number < before)
     }
 
-    pub(super) fn news(&self) -> watch::Receiver<u64> {
-        self.0.news.subscribe()
+    pub(super) fn subscribe(&self) -> watch::Receiver<u64> {
+        self.0.changed.subscribe()
     }
 
-    fn tell(&self) {
-        self.0.news.send_modify(|news| *news += 1);
+    fn notify(&self) {
+        self.0.changed.send_modify(|news| *news += 1);
     }
 
     fn lock(&self) -> MutexGuard<'_, Links> {
@@ -73,7 +73,7 @@ impl Inbound {
     }
 }
 
-impl Drop for Linked {
+impl Drop for InboundGuard {
     fn drop(&mut self) {
         {
             let mut links = self.inbound.lock();
@@ -84,6 +84,6 @@ impl Drop for Linked {
                 }
             }
         }
-        self.inbound.tell();
+        self.inbound.notify();
     }
 }

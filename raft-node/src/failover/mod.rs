@@ -33,17 +33,17 @@ use quorate_storage::log::Vote;
 use tokio::sync::{Notify, watch as channel};
 
 use crate::metrics::ElectionMetrics;
-pub use inbound::{Inbound, Linked};
-pub use ready::keep_ready;
+pub use inbound::{Inbound, InboundGuard};
+pub use ready::keep_connections_open;
 pub use watch::watch_leader;
 
 /// The number of failed probes in a row after which the leader counts as unreachable. A leader that merely exits may
 /// cause two: one as its process ends, and one as its listener closes.
-const MISSES_MAX: u32 = 3;
+const FAILED_PROBES_MAX: u32 = 3;
 
 /// The evidence that a leader's process is gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sign {
+pub(crate) enum Evidence {
     /// The leader's address refuses connections.
     Refused,
     /// Another run of the leader's process answered. So the run that led has ended, even if the node still has
@@ -51,7 +51,7 @@ pub(crate) enum Sign {
     Restarted { links_before: u64 },
 }
 
-impl Sign {
+impl Evidence {
     /// Returns the label for metrics and logs.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -75,11 +75,11 @@ pub enum Cause {
 pub struct Failover {
     pub inbound: Inbound,
     /// The vote of the leader that was found dead, and the evidence. It is meaningless once the vote has changed.
-    found: channel::Sender<Option<(Vote, Sign)>>,
+    dead_leader: channel::Sender<Option<(Vote, Evidence)>>,
     /// The number of probes in a row that reached nothing, or something other than the leader.
-    misses: AtomicU32,
+    failed_probes: AtomicU32,
     /// Triggers an immediate probe when another node asks whether the leader is lost.
-    asked: Notify,
+    probe_requested: Notify,
     /// The last term in which this node campaigned for each cause, or 0 if it never did.
     failover_term: AtomicU64,
     transfer_term: AtomicU64,
@@ -90,9 +90,9 @@ impl Failover {
     pub fn new(metrics: ElectionMetrics) -> Self {
         Self {
             inbound: Inbound::default(),
-            found: channel::Sender::new(None),
-            misses: AtomicU32::new(0),
-            asked: Notify::new(),
+            dead_leader: channel::Sender::new(None),
+            failed_probes: AtomicU32::new(0),
+            probe_requested: Notify::new(),
             failover_term: AtomicU64::new(0),
             transfer_term: AtomicU64::new(0),
             metrics,
@@ -101,7 +101,7 @@ impl Failover {
 
     /// Returns whether this node cannot reach its leader. The leader may still be receiving this node's replies.
     pub fn misses_leader(&self) -> bool {
-        self.misses.load(Ordering::Relaxed) >= MISSES_MAX
+        self.failed_probes.load(Ordering::Relaxed) >= FAILED_PROBES_MAX
     }
 
     /// Records that this node is about to campaign in `term`, and why.
@@ -136,11 +136,11 @@ impl Failover {
     /// Returns whether the process of the leader with this vote is gone, and everything it sent to this node is in the
     /// log.
     pub fn is_lost(&self, leader: Vote) -> bool {
-        let found = *self.found.borrow();
+        let found = *self.dead_leader.borrow();
         match found {
             // A leader with an open connection is alive, even if its known address refuses connections.
-            Some((vote, Sign::Refused)) => vote == leader && !self.inbound.has(leader.leader, u64::MAX),
-            Some((vote, Sign::Restarted { links_before })) => {
+            Some((vote, Evidence::Refused)) => vote == leader && !self.inbound.has(leader.leader, u64::MAX),
+            Some((vote, Evidence::Restarted { links_before })) => {
                 vote == leader && !self.inbound.has(leader.leader, links_before)
             }
             None => false,
@@ -148,8 +148,8 @@ impl Failover {
     }
 
     /// Waits until [`Self::is_lost`] is true. It may become false again afterwards.
-    async fn lost(&self, leader: Vote) {
-        let (mut found, mut links) = (self.found.subscribe(), self.inbound.news());
+    async fn wait_until_lost(&self, leader: Vote) {
+        let (mut found, mut links) = (self.dead_leader.subscribe(), self.inbound.subscribe());
         loop {
             found.borrow_and_update();
             links.borrow_and_update();
@@ -165,8 +165,8 @@ impl Failover {
         }
     }
 
-    fn find(&self, leader: Vote, sign: Option<Sign>) {
-        self.found.send_replace(sign.map(|sign| (leader, sign)));
+    fn set_evidence(&self, leader: Vote, sign: Option<Evidence>) {
+        self.dead_leader.send_replace(sign.map(|sign| (leader, sign)));
     }
 }
 
@@ -193,7 +193,7 @@ mod tests {
         let failover = failover();
         let link = failover.inbound.enter(1);
         let other = failover.inbound.enter(2);
-        failover.find(LEADER, Some(Sign::Refused));
+        failover.set_evidence(LEADER, Some(Evidence::Refused));
         assert!(!failover.is_lost(LEADER));
         drop(link);
         assert!(failover.is_lost(LEADER), "other nodes' connections do not count");
@@ -201,17 +201,17 @@ mod tests {
         let again = failover.inbound.enter(1);
         assert!(!failover.is_lost(LEADER), "the leader has reconnected, so it is alive");
         drop(again);
-        failover.find(LEADER, None);
+        failover.set_evidence(LEADER, None);
         assert!(!failover.is_lost(LEADER));
     }
 
     #[test]
-    fn the_next_run_of_a_process_does_not_bring_the_last_one_back() {
+    fn connections_of_a_restarted_leader_do_not_count() {
         let failover = failover();
         let old = failover.inbound.enter(1);
-        failover.find(
+        failover.set_evidence(
             LEADER,
-            Some(Sign::Restarted {
+            Some(Evidence::Restarted {
                 links_before: failover.inbound.next(),
             }),
         );
@@ -222,9 +222,9 @@ mod tests {
     }
 
     #[test]
-    fn only_the_vote_that_was_found_dead_is() {
+    fn evidence_applies_only_to_its_own_vote() {
         let failover = failover();
-        failover.find(LEADER, Some(Sign::Refused));
+        failover.set_evidence(LEADER, Some(Evidence::Refused));
         for other in [
             Vote { term: 5, ..LEADER },
             Vote { leader: 2, ..LEADER },
@@ -247,15 +247,15 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_waits_hears_of_the_last_link_that_ends() {
+    async fn a_waiter_wakes_when_the_last_connection_closes() {
         let failover = failover();
         let link = failover.inbound.enter(1);
         let waits = async {
-            failover.lost(LEADER).await;
+            failover.wait_until_lost(LEADER).await;
         };
         let ends = async {
             tokio::task::yield_now().await;
-            failover.find(LEADER, Some(Sign::Refused));
+            failover.set_evidence(LEADER, Some(Evidence::Refused));
             tokio::task::yield_now().await;
             drop(link);
         };

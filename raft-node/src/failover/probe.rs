@@ -9,42 +9,42 @@ use crate::peers::pool::{DIAL_TIMEOUT, Pool, Probe};
 
 /// The first pause between probes. An exiting process closes its sockets one by one, so its listener may briefly
 /// outlive a connection.
-const AGAIN_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MIN: Duration = Duration::from_millis(2);
 /// The longest pause while connections are refused. Such probes are cheap, and they notice a restart quickly.
-const AGAIN_REFUSED: Duration = Duration::from_millis(100);
+const PAUSE_MAX_REFUSED: Duration = Duration::from_millis(100);
 /// The longest pause while probes are inconclusive, for example because a link is down or the other node does not
 /// accept this one as a peer.
-const AGAIN_UNCLEAR: Duration = Duration::from_secs(1);
+const PAUSE_MAX_UNCLEAR: Duration = Duration::from_secs(1);
 
 /// The initial time-out of a probe. A packet that arrives just as a listener closes may be dropped silently, and TCP
 /// resends it only after a second, while a new dial is refused immediately. The time-out doubles each time it expires,
 /// to allow for a distant or busy leader.
-const WITHIN_MIN: Duration = Duration::from_millis(50);
+const TIMEOUT_MIN: Duration = Duration::from_millis(50);
 
 /// The backoff state for consecutive probes of one leader.
 #[derive(Debug)]
 pub(super) struct Prober {
     pause: Duration,
-    within: Duration,
-    within_min: Duration,
+    timeout: Duration,
+    timeout_min: Duration,
 }
 
 impl Prober {
     /// Creates a prober for a leader whose round trip takes at most `round_trip`.
     pub(super) fn new(round_trip: Duration) -> Self {
-        let within_min = WITHIN_MIN.max(round_trip * 2);
+        let within_min = TIMEOUT_MIN.max(round_trip * 2);
         Self {
-            pause: AGAIN_MIN,
-            within: within_min,
-            within_min,
+            pause: PAUSE_MIN,
+            timeout: within_min,
+            timeout_min: within_min,
         }
     }
 
     pub(super) async fn probe(&mut self, pool: &Pool, leader: u64) -> Probe {
-        let probe = pool.probe(leader, self.within).await;
+        let probe = pool.probe(leader, self.timeout).await;
         match probe {
-            Probe::Met(_) => (self.pause, self.within) = (AGAIN_MIN, self.within_min),
-            Probe::Silent => self.within = (self.within * 2).min(DIAL_TIMEOUT),
+            Probe::Met(_) => (self.pause, self.timeout) = (PAUSE_MIN, self.timeout_min),
+            Probe::Silent => self.timeout = (self.timeout * 2).min(DIAL_TIMEOUT),
             // Keep the time-out. A slow refusal will be just as slow next time, and a probe that timed out first would
             // clear the evidence that the leader is gone.
             Probe::Refused | Probe::Unclear => {}
@@ -53,12 +53,12 @@ impl Prober {
     }
 
     /// Pauses after a probe, and doubles the next pause. The pause ends early if another node asks about the leader.
-    pub(super) async fn rest(&mut self, after: &Probe, failover: &Failover) {
+    pub(super) async fn back_off(&mut self, after: &Probe, failover: &Failover) {
         let pause_max = match after {
-            Probe::Refused => AGAIN_REFUSED,
-            Probe::Met(_) | Probe::Silent | Probe::Unclear => AGAIN_UNCLEAR,
+            Probe::Refused => PAUSE_MAX_REFUSED,
+            Probe::Met(_) | Probe::Silent | Probe::Unclear => PAUSE_MAX_UNCLEAR,
         };
-        let _ = timeout(self.pause.min(pause_max), failover.asked.notified()).await;
+        let _ = timeout(self.pause.min(pause_max), failover.probe_requested.notified()).await;
         self.pause = (self.pause * 2).min(pause_max);
     }
 }
@@ -77,8 +77,8 @@ mod tests {
     use super::*;
     use crate::config::InitialMember;
     use crate::metrics::Metrics;
-    use crate::peers::book::PeerBook;
-    use crate::peers::handshake::welcome;
+    use crate::peers::book::MemberList;
+    use crate::peers::handshake::handshake_incoming;
     use crate::peers::transport::{BoxLink, Transport};
 
     const LEADER: u64 = 2;
@@ -91,8 +91,8 @@ mod tests {
         }
     }
 
-    fn book(id: u64) -> PeerBook {
-        PeerBook::new(id, u128::from(id) * 11, &[leader_at("leader")], Some("c".to_owned()))
+    fn book(id: u64) -> MemberList {
+        MemberList::new(id, u128::from(id) * 11, &[leader_at("leader")], Some("c".to_owned()))
     }
 
     /// A scripted transport: the delay in milliseconds and the outcome of each dial, in order.
@@ -115,7 +115,9 @@ mod tests {
                 match dial {
                     Dial::Answered => {
                         let (near, far) = duplex(1 << 10);
-                        tokio::spawn(async move { welcome(Box::new(far) as BoxLink, &book(LEADER), false, 7).await });
+                        tokio::spawn(async move {
+                            handshake_incoming(Box::new(far) as BoxLink, &book(LEADER), false, 7).await
+                        });
                         Ok(Box::new(near) as BoxLink)
                     }
                     Dial::Refused => Err(io::ErrorKind::ConnectionRefused.into()),
@@ -157,7 +159,7 @@ mod tests {
                 name(&probe),
                 begun.elapsed().as_millis(),
             ));
-            prober.rest(&probe, &failover).await;
+            prober.back_off(&probe, &failover).await;
         }
         said
     }
@@ -169,14 +171,14 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_is_silent_is_given_longer_each_time() {
+    async fn the_timeout_doubles_after_each_silent_probe() {
         let said = probes(&[(0, Dial::Lost); 7]).await;
         let waits: Vec<_> = said.into_iter().map(|(_, _, ms)| ms).collect();
         assert_eq!(waits, [50, 100, 200, 400, 800, 1000, 1000]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn resets_leave_a_lost_packet_as_cheap_as_it_was() {
+    async fn resets_do_not_raise_the_timeout() {
         let said = probes(&[(1, Dial::Reset), (1, Dial::Reset), (1, Dial::Reset), (0, Dial::Lost)]).await;
         assert_eq!(
             said,
@@ -190,7 +192,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn refusals_from_far_away_keep_the_patience_that_they_need() {
+    async fn slow_refusals_keep_the_raised_timeout() {
         let said = probes(&[(80, Dial::Refused); 4]).await;
         assert_eq!(
             said,
@@ -204,7 +206,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_answers_is_probed_as_at_the_beginning() {
+    async fn an_answer_resets_the_backoff() {
         let lost = (0, Dial::Lost);
         let said = probes(&[lost, lost, (0, Dial::Answered), lost, lost]).await;
         let waits: Vec<_> = said.iter().map(|(_, what, ms)| (*what, *ms)).collect();
@@ -225,7 +227,7 @@ mod tests {
 
     /// A leader whose address is about to change may listen at the old or the new address.
     #[tokio::test(start_paused = true)]
-    async fn of_several_addresses_all_must_refuse_and_silence_asks_for_patience() {
+    async fn all_addresses_must_refuse_and_any_timeout_counts_as_silent() {
         use Dial::{Answered, Lost, Refused, Reset};
         for (first, second, says) in [
             (Refused, Refused, "refused"),
@@ -239,7 +241,7 @@ mod tests {
         ] {
             let pool = pool(&[(0, first), (0, second)]);
             pool.book.set_candidate(Some(leader_at("another")));
-            let probe = pool.probe(LEADER, WITHIN_MIN).await;
+            let probe = pool.probe(LEADER, TIMEOUT_MIN).await;
             assert_eq!(name(&probe), says, "{first:?}, {second:?}");
         }
     }

@@ -9,15 +9,15 @@ use quorate_storage::state::StateStore;
 
 use crate::node::NodeCore;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Keeps three connections open to each member: for control requests, for appends and for forwarded writes.
-pub async fn keep_ready<S: StateStore>(core: Arc<NodeCore<S>>) {
+pub async fn keep_connections_open<S: StateStore>(core: Arc<NodeCore<S>>) {
     loop {
         let members = core.book.members();
         core.pool.keep_ready_only(|id| members.contains_key(&id));
         let others = members.into_keys().filter(|id| *id != core.book.id);
         join_all(others.map(|id| core.pool.prepare(id))).await;
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

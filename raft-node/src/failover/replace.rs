@@ -12,27 +12,27 @@ use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::decision::candidate;
-use super::{Cause, Sign};
+use super::{Cause, Evidence};
 use crate::node::NodeCore;
 use crate::peers::Purpose;
-use crate::peers::frame::{LostAnswer, PROTOCOL_FAILOVER, Reply, Request};
+use crate::peers::frame::{LostLeaderReply, PROTOCOL_FAILOVER, Reply, Request};
 use crate::types::{TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 
 /// How long a voter may take to check the leader itself before it answers. A process that has just died is detected
 /// within a few milliseconds, and a live one is not worth a longer wait.
-const ANSWER_WITHIN: Duration = Duration::from_millis(200);
+const CHECK_TIMEOUT: Duration = Duration::from_millis(200);
 /// The extra time allowed for the network, including opening a connection.
-const WAY: Duration = Duration::from_millis(100);
+const NETWORK_ALLOWANCE: Duration = Duration::from_millis(100);
 /// The two times above, in round trips; the longer value applies. Checking the leader takes one round trip if nothing
 /// listens. The request takes one each for TCP, TLS, the handshake and the question.
-const SEE_ROUND_TRIPS: u32 = 3;
-const WAY_ROUND_TRIPS: u32 = 5;
+const CHECK_ROUND_TRIPS: u32 = 3;
+const NETWORK_ROUND_TRIPS: u32 = 5;
 /// How long to wait for the remaining voters once enough have answered. One of them may have a longer log.
-const STRAGGLERS_WITHIN: Duration = Duration::from_millis(20);
+const STRAGGLER_WAIT: Duration = Duration::from_millis(20);
 /// The first pause between two rounds of asking the voters. By then the candidate has campaigned, or is unable to.
-const ASK_AGAIN_MIN: Duration = Duration::from_millis(50);
+const RETRY_DELAY_MIN: Duration = Duration::from_millis(50);
 /// The longest such pause. If too few nodes are left, no election can succeed, so asking often is pointless.
-const ASK_AGAIN_MAX: Duration = Duration::from_secs(1);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 impl<S: StateStore> NodeCore<S> {
     /// Returns whether this node's current leader is lost. Checks the vote in the Raft core itself, which may have
@@ -55,8 +55,8 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Answers another voter that asks whether this node has also lost the leader with this vote.
-    pub async fn answer_lost_leader(&self, leader: Vote, within: Duration) -> LostAnswer {
-        let not_lost = LostAnswer {
+    pub async fn answer_lost_leader(&self, leader: Vote, within: Duration) -> LostLeaderReply {
+        let not_lost = LostLeaderReply {
             lost: false,
             last_log_id: None,
         };
@@ -64,12 +64,12 @@ impl<S: StateStore> NodeCore<S> {
             return not_lost;
         }
         if !self.failover.is_lost(leader) {
-            self.failover.asked.notify_one();
+            self.failover.probe_requested.notify_one();
             // After a time-out, answer with what this node knows by then.
-            let _ = timeout(within.min(self.answer_within()), self.failover.lost(leader)).await;
+            let _ = timeout(within.min(self.check_timeout()), self.failover.wait_until_lost(leader)).await;
         }
         match self.vote_and_log().await {
-            Some((vote, last_log_id)) if vote == leader && self.failover.is_lost(leader) => LostAnswer {
+            Some((vote, last_log_id)) if vote == leader && self.failover.is_lost(leader) => LostLeaderReply {
                 lost: true,
                 last_log_id,
             },
@@ -80,12 +80,12 @@ impl<S: StateStore> NodeCore<S> {
     /// Waits until the leader with this vote is lost, then keeps trying to replace it. Never returns: the caller drops
     /// the future when the vote changes.
     pub(super) async fn replace_leader(&self, leader: Vote) {
-        self.failover.lost(leader).await;
+        self.failover.wait_until_lost(leader).await;
         let sign = self
             .failover
-            .found
+            .dead_leader
             .borrow()
-            .map_or("", |(_, sign): (_, Sign)| sign.name());
+            .map_or("", |(_, sign): (_, Evidence)| sign.name());
         tracing::warn!(
             node = leader.leader,
             term = leader.term,
@@ -93,12 +93,12 @@ impl<S: StateStore> NodeCore<S> {
             "the leader's process is gone"
         );
         self.failover.metrics.lost(sign);
-        let mut pause = ASK_AGAIN_MIN;
+        let mut pause = RETRY_DELAY_MIN;
         loop {
-            self.failover.lost(leader).await;
+            self.failover.wait_until_lost(leader).await;
             self.replace_once(leader).await;
             sleep(pause).await;
-            pause = (pause * 2).min(ASK_AGAIN_MAX);
+            pause = (pause * 2).min(RETRY_DELAY_MAX);
         }
     }
 
@@ -144,7 +144,7 @@ impl<S: StateStore> NodeCore<S> {
                 Some(until) => timeout_at(until, asked.next()).await.unwrap_or_default(),
             };
             let Some((id, answer)) = next else { return lost };
-            if let Some(LostAnswer {
+            if let Some(LostLeaderReply {
                 lost: true,
                 last_log_id,
             }) = answer
@@ -152,24 +152,24 @@ impl<S: StateStore> NodeCore<S> {
                 lost.insert(id, last_log_id);
             }
             if until.is_none() && candidate(configs, &lost).is_some() {
-                until = Some(Instant::now() + STRAGGLERS_WITHIN);
+                until = Some(Instant::now() + STRAGGLER_WAIT);
             }
         }
     }
 
-    fn answer_within(&self) -> Duration {
-        ANSWER_WITHIN.max(self.round_trips.expected() * SEE_ROUND_TRIPS)
+    fn check_timeout(&self) -> Duration {
+        CHECK_TIMEOUT.max(self.round_trips.expected() * CHECK_ROUND_TRIPS)
     }
 
     /// Asks one voter whether it has lost the leader. Returns `None` if there is no answer.
-    async fn ask_voter(&self, id: u64, leader: Vote) -> Option<LostAnswer> {
-        let way = WAY.max(self.round_trips.expected() * WAY_ROUND_TRIPS);
-        let within = self.answer_within() + way;
+    async fn ask_voter(&self, id: u64, leader: Vote) -> Option<LostLeaderReply> {
+        let way = NETWORK_ALLOWANCE.max(self.round_trips.expected() * NETWORK_ROUND_TRIPS);
+        let within = self.check_timeout() + way;
         let connection = self.pool.connection(id, Purpose::Control, within).await.ok()?;
         if connection.greeted.protocol < PROTOCOL_FAILOVER {
             return None;
         }
-        let timeout_ms = u64::try_from(self.answer_within().as_millis()).unwrap_or(u64::MAX);
+        let timeout_ms = u64::try_from(self.check_timeout().as_millis()).unwrap_or(u64::MAX);
         let request = Request::LostLeader { leader, timeout_ms };
         match self.pool.call(id, Purpose::Control, request, within).await {
             Ok(Reply::LostLeader(answer)) => Some(answer),

@@ -7,7 +7,7 @@ use openraft::async_runtime::WatchReceiver;
 use quorate_storage::log::Vote;
 use quorate_storage::state::StateStore;
 
-use super::Sign;
+use super::Evidence;
 use super::probe::Prober;
 use crate::node::NodeCore;
 use crate::peers::pool::Probe;
@@ -45,8 +45,8 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
             return;
         }
         // Findings about the previous leader do not apply to the next one.
-        core.failover.misses.store(0, Ordering::Relaxed);
-        core.failover.find(vote, None);
+        core.failover.failed_probes.store(0, Ordering::Relaxed);
+        core.failover.set_evidence(vote, None);
     }
 }
 
@@ -60,9 +60,9 @@ async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
     loop {
         let probe = prober.probe(&core.pool, leader.leader).await;
         match &probe {
-            Probe::Met(_) => failover.misses.store(0, Ordering::Relaxed),
+            Probe::Met(_) => failover.failed_probes.store(0, Ordering::Relaxed),
             Probe::Refused | Probe::Silent | Probe::Unclear => {
-                failover.misses.fetch_add(1, Ordering::Relaxed);
+                failover.failed_probes.fetch_add(1, Ordering::Relaxed);
             }
         }
         match probe {
@@ -70,22 +70,22 @@ async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
                 let run = connection.greeted.run;
                 if restarted(known_run, run) {
                     let links_before = failover.inbound.next();
-                    failover.find(leader, Some(Sign::Restarted { links_before }));
+                    failover.set_evidence(leader, Some(Evidence::Restarted { links_before }));
                     // The old run cannot return, so stop probing. `Failover::lost` notices when its connections have
                     // closed.
                     std::future::pending::<()>().await;
                 }
                 known_run = known_run.or(run);
-                failover.find(leader, None);
+                failover.set_evidence(leader, None);
                 tokio::select! {
                     biased;
                     () = connection.closed() => {}
-                    () = failover.asked.notified() => {}
+                    () = failover.probe_requested.notified() => {}
                 }
             }
             Probe::Refused | Probe::Silent | Probe::Unclear => {
-                failover.find(leader, matches!(probe, Probe::Refused).then_some(Sign::Refused));
-                prober.rest(&probe, failover).await;
+                failover.set_evidence(leader, matches!(probe, Probe::Refused).then_some(Evidence::Refused));
+                prober.back_off(&probe, failover).await;
             }
         }
     }
@@ -105,7 +105,10 @@ mod tests {
     fn only_another_known_run_is_a_restart() {
         assert!(restarted(Some(1), Some(2)));
         assert!(!restarted(Some(1), Some(1)));
-        assert!(!restarted(None, Some(2)), "the leading run may have ended before the first probe");
+        assert!(
+            !restarted(None, Some(2)),
+            "the leading run may have ended before the first probe"
+        );
         assert!(!restarted(Some(1), None));
     }
 }

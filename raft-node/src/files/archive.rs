@@ -16,20 +16,20 @@ use quorate_state_machine::View;
 use quorate_state_machine::contents::{Content, Digest};
 use quorate_storage::state::StateStore;
 
-use super::{Files, each_named};
+use super::{Files, for_each_referenced};
 
 /// The archive's file name in a backup.
 pub const NAME: &str = "contents";
-pub const HEAD_BYTES: usize = 40;
+pub const HEADER_BYTES: usize = 40;
 /// The size of an index record: a header, followed by its offset in the archive.
-const LINE_BYTES: usize = HEAD_BYTES + 8;
+const INDEX_RECORD_BYTES: usize = HEADER_BYTES + 8;
 
-fn head(content: Content) -> Vec<u8> {
+fn header(content: Content) -> Vec<u8> {
     [&content.digest.0[..], &content.bytes.to_be_bytes()].concat()
 }
 
 /// Parses a header. Returns `None` if `head` is too short.
-pub fn parse_head(head: &[u8]) -> Option<Content> {
+pub fn parse_header(head: &[u8]) -> Option<Content> {
     let (digest, rest) = head.split_first_chunk()?;
     Some(Content {
         digest: Digest(*digest),
@@ -41,7 +41,7 @@ pub fn parse_head(head: &[u8]) -> Option<Content> {
 #[derive(Debug)]
 pub(crate) struct Archive {
     index: File,
-    lines: u64,
+    records: u64,
     pub(crate) bytes: u64,
     /// Whether a content counts as lost if no reachable node has it. The other nodes may be gone permanently.
     is_local: bool,
@@ -52,39 +52,40 @@ impl Archive {
     pub(crate) fn of(view: &dyn View, dir: &Path, is_local: bool) -> io::Result<Self> {
         let mut index = BufWriter::new(tempfile::tempfile_in(dir)?);
         let (mut lines, mut bytes) = (0, 0_u64);
-        each_named(view, |content| {
-            index.write_all(&head(content))?;
+        for_each_referenced(view, |content| {
+            index.write_all(&header(content))?;
             index.write_all(&bytes.to_be_bytes())?;
             lines += 1;
-            bytes += HEAD_BYTES as u64 + content.bytes;
+            bytes += HEADER_BYTES as u64 + content.bytes;
             Ok(())
         })?;
         Ok(Self {
             index: index.into_inner()?,
-            lines,
+            records: lines,
             bytes,
             is_local,
         })
     }
 
-    fn line(&self, number: u64) -> io::Result<(u64, Content)> {
-        let mut line = [0; LINE_BYTES];
-        self.index.read_exact_at(&mut line, number * LINE_BYTES as u64)?;
+    fn record(&self, number: u64) -> io::Result<(u64, Content)> {
+        let mut line = [0; INDEX_RECORD_BYTES];
+        self.index
+            .read_exact_at(&mut line, number * INDEX_RECORD_BYTES as u64)?;
         let begin = u64::from_be_bytes(*line.last_chunk().expect("a record ends with the offset"));
-        Ok((begin, parse_head(&line).expect("a record begins with the header")))
+        Ok((begin, parse_header(&line).expect("a record begins with the header")))
     }
 
     /// Returns the contents that overlap `range`, each with the offset of its header.
-    fn within(&self, range: Range<u64>) -> io::Result<Vec<(u64, Content)>> {
-        let (mut low, mut high) = (0, self.lines);
+    fn overlapping(&self, range: Range<u64>) -> io::Result<Vec<(u64, Content)>> {
+        let (mut low, mut high) = (0, self.records);
         while high - low > 1 {
             let middle = low.midpoint(high);
-            match self.line(middle)?.0 <= range.start {
+            match self.record(middle)?.0 <= range.start {
                 true => low = middle,
                 false => high = middle,
             }
         }
-        let lines = (low..self.lines).map(|number| self.line(number));
+        let lines = (low..self.records).map(|number| self.record(number));
         let is_after = |line: &io::Result<(u64, Content)>| line.as_ref().is_ok_and(|(begin, _)| *begin >= range.end);
         lines.take_while(|line| !is_after(line)).collect()
     }
@@ -101,10 +102,10 @@ impl<S: StateStore> Files<S> {
         let (Range { start, end }, is_local) = (range, archive.is_local);
         let part_of =
             |begin: u64, bytes: u64| start.saturating_sub(begin).min(bytes)..end.saturating_sub(begin).min(bytes);
-        for (begin, content) in self.on_disk(move |_| archive.within(start..end)).await? {
-            let part = part_of(begin, HEAD_BYTES as u64);
-            piece.extend(&head(content)[part.start as usize..part.end as usize]);
-            let part = part_of(begin + HEAD_BYTES as u64, content.bytes);
+        for (begin, content) in self.on_disk(move |_| archive.overlapping(start..end)).await? {
+            let part = part_of(begin, HEADER_BYTES as u64);
+            piece.extend(&header(content)[part.start as usize..part.end as usize]);
+            let part = part_of(begin + HEADER_BYTES as u64, content.bytes);
             let filled = piece.len() + (part.end - part.start) as usize;
             let mut blocks = self.read(content, part);
             while let Some(block) = blocks.next().await {

@@ -17,37 +17,37 @@ use tokio::time::{Instant, timeout};
 
 use super::copying::CopyError;
 use super::reading::Missing;
-use super::{ANSWER_WITHIN, Files};
+use super::{Files, REPLY_TIMEOUT};
 use crate::node::NodeCore;
 use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Request};
 use crate::quorum::{each_has_quorum, has_quorum};
 
 /// How often the state is checked for new contents.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of parallel copies. It is far below the node's limit, because uploads need the rest.
 const COPIES_AT_ONCE: usize = 8;
-/// The minimum pause after a full scan. The pause is `REST_TIMES` as long as the scan took, up to `REST_MAX`.
-const REST_MIN: Duration = Duration::from_secs(2);
-const REST_MAX: Duration = Duration::from_mins(5);
-const REST_TIMES: u32 = 3;
+/// The minimum pause after a full scan. The pause is `RESCAN_PAUSE_FACTOR` as long as the scan took, up to `RESCAN_PAUSE_MAX`.
+const RESCAN_PAUSE_MIN: Duration = Duration::from_secs(2);
+const RESCAN_PAUSE_MAX: Duration = Duration::from_mins(5);
+const RESCAN_PAUSE_FACTOR: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Completeness {
     /// Every content that the state referenced at this revision is either stored here or lost.
     through: watch::Sender<Revision>,
     /// Set when a read did not find a content.
-    is_doubted: AtomicBool,
+    needs_rescan: AtomicBool,
     wake: Notify,
 }
 
 impl Completeness {
     /// Requests a new scan of all contents.
-    pub(super) fn doubt(&self) {
-        self.is_doubted.store(true, Ordering::Relaxed);
+    pub(super) fn request_rescan(&self) {
+        self.needs_rescan.store(true, Ordering::Relaxed);
     }
 
-    pub(super) async fn reach(&self, revision: Revision) -> FileReply {
+    pub(super) async fn wait_until_complete(&self, revision: Revision) -> FileReply {
         self.wake.notify_one();
         let mut through = self.through.subscribe();
         match through.wait_for(|through| *through >= revision).await {
@@ -59,7 +59,7 @@ impl Completeness {
 
 /// A scan of the contents, oldest first. It continues as new contents are added.
 #[derive(Default)]
-struct Walk {
+struct Scan {
     after: Revision,
     missing: u32,
     /// The error of the last copy that failed.
@@ -72,20 +72,20 @@ struct Walk {
 }
 
 impl<S: StateStore> Files<S> {
-    pub(super) async fn keep_complete(self: Arc<Self>) {
+    pub(super) async fn run_backfill(self: Arc<Self>) {
         let completeness = &self.completeness;
-        let (mut walk, mut rested) = (Walk::default(), Instant::now());
+        let (mut walk, mut rested) = (Scan::default(), Instant::now());
         loop {
             let began = Instant::now();
             let is_again = self.any_answers(&walk.silent).await
-                || began >= rested && (completeness.is_doubted.swap(false, Ordering::Relaxed) || walk.missing > 0);
+                || began >= rested && (completeness.needs_rescan.swap(false, Ordering::Relaxed) || walk.missing > 0);
             if is_again {
-                walk = Walk::default();
+                walk = Scan::default();
                 completeness.through.send_replace(Revision(0));
             }
             let revision = self.core.applied.borrow().revision;
             if revision > *completeness.through.borrow() {
-                match self.walk_on(&mut walk).await {
+                match self.continue_scan(&mut walk).await {
                     Ok(()) if walk.is_behind => {}
                     Ok(()) => {
                         completeness.through.send_replace(revision);
@@ -98,16 +98,17 @@ impl<S: StateStore> Files<S> {
             }
             self.missing.set(walk.missing.into());
             if is_again {
-                rested = Instant::now() + (began.elapsed() * REST_TIMES).clamp(REST_MIN, REST_MAX);
+                rested =
+                    Instant::now() + (began.elapsed() * RESCAN_PAUSE_FACTOR).clamp(RESCAN_PAUSE_MIN, RESCAN_PAUSE_MAX);
             }
             // Wait for the next check, or until the leader asks whether this node has all files.
-            let _ = timeout(LOOK_EVERY, completeness.wake.notified()).await;
+            let _ = timeout(POLL_INTERVAL, completeness.wake.notified()).await;
         }
     }
 
-    async fn walk_on(self: &Arc<Self>, walk: &mut Walk) -> io::Result<()> {
+    async fn continue_scan(self: &Arc<Self>, walk: &mut Scan) -> io::Result<()> {
         loop {
-            let page = self.named_after(walk.after).await?;
+            let page = self.referenced_after(walk.after).await?;
             let Some(&(last, _)) = page.last() else { return Ok(()) };
             let contents = page.into_iter().map(|(_, content)| content).collect::<Vec<_>>();
             let lacking: Vec<_> = self
@@ -122,7 +123,7 @@ impl<S: StateStore> Files<S> {
             let mut copies = stream::iter(copies).buffer_unordered(COPIES_AT_ONCE);
             while let Some(copied) = copies.next().await {
                 if let Err(error) = copied {
-                    self.note(walk, &error);
+                    self.record_failure(walk, &error);
                 }
             }
             walk.after = last;
@@ -131,7 +132,7 @@ impl<S: StateStore> Files<S> {
 
     /// Records a failed copy. A content that a majority lacks counts as lost. It is still requested, but must not
     /// prevent dead nodes from being replaced.
-    fn note(&self, walk: &mut Walk, error: &CopyError) {
+    fn record_failure(&self, walk: &mut Scan, error: &CopyError) {
         walk.missing = walk.missing.saturating_add(1);
         walk.reason = error.to_string();
         match error {
@@ -150,7 +151,7 @@ impl<S: StateStore> Files<S> {
             if self
                 .core
                 .pool
-                .call(node, Purpose::Files, Request::Status, LOOK_EVERY)
+                .call(node, Purpose::Files, Request::Status, POLL_INTERVAL)
                 .await
                 .is_ok()
             {
@@ -167,7 +168,9 @@ impl<S: StateStore> NodeCore<S> {
         let Some(revision) = self.newest_file() else {
             return true;
         };
-        let Some(files) = &self.own_files() else { return false };
+        let Some(files) = &self.file_storage() else {
+            return false;
+        };
         let request = FileRequest::HasAll { revision };
         let mut asked = FuturesUnordered::new();
         for &node in voters {
@@ -179,7 +182,7 @@ impl<S: StateStore> NodeCore<S> {
             });
         }
         let mut complete = BTreeSet::new();
-        while let Ok(Some((node, reply))) = timeout(2 * ANSWER_WITHIN, asked.next()).await {
+        while let Ok(Some((node, reply))) = timeout(2 * REPLY_TIMEOUT, asked.next()).await {
             complete.extend((reply == FileReply::Done).then_some(node));
             if has_quorum(voters, |node| complete.contains(&node)) {
                 return true;

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::Files;
 use super::reading::Missing;
 use crate::peers::files::FileReply;
-use crate::tasks::spawn_vital;
+use crate::tasks::spawn_critical;
 
 /// The maximum number of running copies. One more is refused, and the requester retries.
 const COPIES_MAX: usize = 64;
@@ -42,21 +42,21 @@ impl From<io::Error> for CopyError {
     }
 }
 
-type UnderWay = BTreeMap<Digest, watch::Receiver<Option<Result<(), CopyError>>>>;
+type RunningCopies = BTreeMap<Digest, watch::Receiver<Option<Result<(), CopyError>>>>;
 
 /// The running copies. The lock is held only for a look-up, never across an await.
 #[derive(Default)]
-pub(super) struct Copies(Mutex<UnderWay>);
+pub(super) struct Copies(Mutex<RunningCopies>);
 
 impl Copies {
-    fn under_way(&self) -> MutexGuard<'_, UnderWay> {
+    fn running(&self) -> MutexGuard<'_, RunningCopies> {
         self.0.lock().expect("no panic while the lock is held")
     }
 }
 
 impl<S: StateStore> Files<S> {
     /// Copies a content at the request of node `from`, which received the upload.
-    pub(super) async fn hold(self: &Arc<Self>, content: Content, from: u64) -> FileReply {
+    pub(super) async fn store_copy(self: &Arc<Self>, content: Content, from: u64) -> FileReply {
         match self.copy(content, from).await {
             Ok(()) => FileReply::Done,
             Err(CopyError::Busy) => FileReply::NotYet,
@@ -68,15 +68,15 @@ impl<S: StateStore> Files<S> {
     /// Waits until this node has an intact, synced copy. Node `from` is asked for it first.
     pub(super) async fn copy(self: &Arc<Self>, content: Content, from: u64) -> Result<(), CopyError> {
         let mut outcome = {
-            let mut under_way = self.copies.under_way();
+            let mut under_way = self.copies.running();
             if under_way.len() >= COPIES_MAX && !under_way.contains_key(&content.digest) {
                 return Err(CopyError::Busy);
             }
             let begin = || {
                 let (files, (tell, outcome)) = (self.clone(), watch::channel(None));
-                spawn_vital("copying a file", self.core.on_fatal.clone(), async move {
+                spawn_critical("copying a file", self.core.on_fatal.clone(), async move {
                     let copied = files.fetch(content, from).await;
-                    files.copies.under_way().remove(&content.digest);
+                    files.copies.running().remove(&content.digest);
                     tell.send_replace(Some(copied));
                 });
                 outcome
@@ -101,7 +101,9 @@ impl<S: StateStore> Files<S> {
             (writer, _) = self.write(writer, block).await?;
         }
         if writer.content() != content {
-            return Err(CopyError::Failed("the copy from other nodes has a wrong digest".to_owned()));
+            return Err(CopyError::Failed(
+                "the copy from other nodes has a wrong digest".to_owned(),
+            ));
         }
         self.finish(writer).await.map(drop)
     }

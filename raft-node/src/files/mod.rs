@@ -40,12 +40,12 @@ use crate::metrics::Metrics;
 use crate::node::NodeCore;
 use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Reply, Request};
-use crate::tasks::spawn_vital;
+use crate::tasks::spawn_critical;
 
 /// The number of contents listed per read of the state.
 const PAGE: usize = 256;
 /// A long-running request is answered with `NotYet` after this time, so that the peer can treat silence as a failure.
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// A peer counts as failed if it does not answer within this time. Its answer may queue behind the blocks of other
 /// copies.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -83,9 +83,9 @@ impl<S: StateStore> Files<S> {
         let is_first = core.files.set(Arc::downgrade(&files)).is_ok();
         assert!(is_first, "file storage is started only once");
         let on_fatal = || core.on_fatal.clone();
-        spawn_vital("getting missing files", on_fatal(), files.clone().keep_complete());
-        spawn_vital("checking files", on_fatal(), files.clone().keep_checking());
-        spawn_vital("removing unreferenced files", on_fatal(), files.keep_sweeping());
+        spawn_critical("getting missing files", on_fatal(), files.clone().run_backfill());
+        spawn_critical("checking files", on_fatal(), files.clone().keep_checking());
+        spawn_critical("removing unreferenced files", on_fatal(), files.keep_sweeping());
         Ok(())
     }
 
@@ -93,13 +93,13 @@ impl<S: StateStore> Files<S> {
         let work = async {
             match request {
                 FileRequest::Read { content, block } => self.read_here(content, block).await,
-                FileRequest::Hold { content, from } => self.hold(content, from).await,
-                FileRequest::HasAll { revision } => self.completeness.reach(revision).await,
+                FileRequest::Hold { content, from } => self.store_copy(content, from).await,
+                FileRequest::HasAll { revision } => self.completeness.wait_until_complete(revision).await,
             }
         };
         let within = match request {
             FileRequest::Read { .. } => CALL_TIMEOUT,
-            FileRequest::Hold { .. } | FileRequest::HasAll { .. } => ANSWER_WITHIN,
+            FileRequest::Hold { .. } | FileRequest::HasAll { .. } => REPLY_TIMEOUT,
         };
         tokio::time::timeout(within, work).await.unwrap_or(FileReply::NotYet)
     }
@@ -129,7 +129,7 @@ impl<S: StateStore> Files<S> {
     }
 
     /// Returns the next page of contents that the state references.
-    async fn named_after(&self, after: Revision) -> io::Result<Vec<(Revision, Content)>> {
+    async fn referenced_after(&self, after: Revision) -> io::Result<Vec<(Revision, Content)>> {
         let state = self.core.state.clone();
         let read = move |view: &dyn View| contents::after(view, SpaceId::MAIN, after, PAGE).map_err(io::Error::other);
         self.on_disk(move |_| state.read_once(read)).await
@@ -138,7 +138,7 @@ impl<S: StateStore> Files<S> {
 
 impl<S: StateStore> NodeCore<S> {
     /// Returns this node's file storage, or `None` if the node is still starting or has no disk.
-    pub(crate) fn own_files(&self) -> Option<Arc<Files<S>>> {
+    pub(crate) fn file_storage(&self) -> Option<Arc<Files<S>>> {
         self.files.get()?.upgrade()
     }
 
@@ -151,7 +151,7 @@ impl<S: StateStore> NodeCore<S> {
 }
 
 /// Visits every content that a state references.
-pub(crate) fn each_named(view: &dyn View, mut visit: impl FnMut(Content) -> io::Result<()>) -> io::Result<()> {
+pub(crate) fn for_each_referenced(view: &dyn View, mut visit: impl FnMut(Content) -> io::Result<()>) -> io::Result<()> {
     let mut after = Revision(0);
     loop {
         let page = contents::after(view, SpaceId::MAIN, after, PAGE).map_err(io::Error::other::<Fatal>)?;

@@ -99,7 +99,7 @@ impl<S: StateStore> Files<S> {
         match self.on_disk(move |dir| dir.read(content, block)).await {
             Ok(Some(bytes)) => FileReply::Block(bytes),
             Ok(None) => {
-                self.completeness.doubt();
+                self.completeness.request_rescan();
                 FileReply::Lacking
             }
             Err(error) => FileReply::Failed(error.to_string()),

@@ -11,7 +11,7 @@ use quorate_storage::state::StateStore;
 use tokio::time::sleep;
 
 use super::Files;
-use super::upload::SPREAD_MAX;
+use super::upload::REPLICATE_TIMEOUT_MAX;
 use crate::peers::files::FileReply;
 
 /// The pause per checked block. It limits checking to 16 MiB per second.
@@ -20,8 +20,8 @@ const CHECK_PAUSE: Duration = Duration::from_millis(16);
 const CHECK_EVERY: Duration = Duration::from_hours(24);
 const SWEEP_EVERY: Duration = Duration::from_mins(30);
 /// How long an unreferenced content is kept. It may be an upload whose log entry has not been applied yet.
-const UNNAMED_STAYS: Duration = Duration::from_hours(1);
-const _: () = assert!(2 * SPREAD_MAX.as_secs() <= UNNAMED_STAYS.as_secs());
+const UNREFERENCED_GRACE: Duration = Duration::from_hours(1);
+const _: () = assert!(2 * REPLICATE_TIMEOUT_MAX.as_secs() <= UNREFERENCED_GRACE.as_secs());
 
 impl<S: StateStore> Files<S> {
     pub(super) async fn keep_checking(self: Arc<Self>) {
@@ -42,7 +42,7 @@ impl<S: StateStore> Files<S> {
     async fn check(&self) -> io::Result<()> {
         let mut after = Revision(0);
         loop {
-            let page = self.named_after(after).await?;
+            let page = self.referenced_after(after).await?;
             let Some(&(last, _)) = page.last() else { return Ok(()) };
             for (_, content) in page {
                 for block in 0..blocks(content) {
@@ -79,7 +79,7 @@ impl<S: StateStore> Files<S> {
 /// Returns whether an unreferenced content may be removed. A backup that began before the content was found
 /// unreferenced may still need it.
 fn is_due(unnamed_since: Instant, now: Instant, oldest_backup: Option<Instant>) -> bool {
-    now - unnamed_since >= UNNAMED_STAYS && oldest_backup.is_none_or(|began| unnamed_since < began)
+    now - unnamed_since >= UNREFERENCED_GRACE && oldest_backup.is_none_or(|began| unnamed_since < began)
 }
 
 /// Removes the unreferenced contents that are due. Returns the total size of the stored contents before the removal.
@@ -92,7 +92,7 @@ fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> boo
         });
         total += bytes;
         for digest in digests {
-            let is_named = state.read_once(|view| contents::is_kept(view, SpaceId::MAIN, digest));
+            let is_named = state.read_once(|view| contents::is_referenced(view, SpaceId::MAIN, digest));
             match is_named.map_err(io::Error::other)? {
                 true => dir.spare(digest),
                 false => dir.sweep(digest, Instant::now(), &is_due)?,
@@ -109,7 +109,7 @@ mod tests {
     use quorate_storage::state::{Applied, MemoryState};
 
     use super::*;
-    use crate::own_command::own_command;
+    use crate::own_command::internal_command;
 
     #[test]
     fn the_second_sweep_removes_what_the_state_does_not_name() {
@@ -140,7 +140,7 @@ mod tests {
         let changes = state.read(|view| {
             let mut overlay = Overlay::new(view);
             for command in [RaiseVersion { to: VERSION_MAX }.into(), add.into()] {
-                apply(&mut overlay, EntryMeta::default(), own_command(command, "test")).unwrap();
+                apply(&mut overlay, EntryMeta::default(), internal_command(command, "test")).unwrap();
             }
             overlay.into_changes()
         });

@@ -19,12 +19,12 @@ use super::copying::CopyError;
 use crate::peers::files::{FileReply, FileRequest};
 use crate::quorum::each_has_quorum;
 
-/// The time that a majority gets to copy an upload. One second is added per MiB, up to `SPREAD_MAX`.
-const SPREAD_MIN: Duration = Duration::from_secs(30);
-pub(super) const SPREAD_MAX: Duration = Duration::from_mins(30);
+/// The time that a majority gets to copy an upload. One second is added per MiB, up to `REPLICATE_TIMEOUT_MAX`.
+const REPLICATE_TIMEOUT_MIN: Duration = Duration::from_secs(30);
+pub(super) const REPLICATE_TIMEOUT_MAX: Duration = Duration::from_mins(30);
 /// How long a failing node is retried. One broken connection should not waste a long upload.
 const FAILING_MAX: Duration = Duration::from_secs(2);
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 impl From<CopyError> for PutError {
     fn from(error: CopyError) -> Self {
@@ -53,19 +53,19 @@ impl<S: StateStore> Files<S> {
         // Catch up first. A node that was cut off must not count a majority among voters that have since been replaced.
         self.core.catch_up().await?;
         let content = self.finish(writer).await?;
-        let within = SPREAD_MAX.min(SPREAD_MIN + Duration::from_secs(content.bytes >> 20));
+        let within = REPLICATE_TIMEOUT_MAX.min(REPLICATE_TIMEOUT_MIN + Duration::from_secs(content.bytes >> 20));
         let late = |_| ReplicaError::NotReady(format!("no majority has copied the file within {within:?}"));
-        timeout(within, self.spread(content)).await.map_err(late)??;
+        timeout(within, self.replicate(content)).await.map_err(late)??;
         Ok(content)
     }
 
     /// Waits until a majority has the content. The remaining nodes finish their copies on their own.
-    async fn spread(&self, content: Content) -> Result<(), ReplicaError> {
+    async fn replicate(&self, content: Content) -> Result<(), ReplicaError> {
         let own = self.core.book.id;
         let mut asked = FuturesUnordered::new();
         for node in self.core.book.members().into_keys() {
             if node != own {
-                asked.push(async move { (node, self.have_held(node, content).await) });
+                asked.push(async move { (node, self.request_copy(node, content).await) });
             }
         }
         let (mut holders, mut failures) = (BTreeSet::from([own]), BTreeMap::new());
@@ -89,7 +89,7 @@ impl<S: StateStore> Files<S> {
         Ok(())
     }
 
-    async fn have_held(&self, node: u64, content: Content) -> FileReply {
+    async fn request_copy(&self, node: u64, content: Content) -> FileReply {
         let from = self.core.book.id;
         let mut first_failure = None;
         loop {
@@ -99,7 +99,7 @@ impl<S: StateStore> Files<S> {
                 FileReply::Failed(_) if first_failure.get_or_insert(asked).elapsed() < FAILING_MAX => {}
                 ended => return ended,
             }
-            sleep(ASK_AGAIN_AFTER.saturating_sub(asked.elapsed())).await;
+            sleep(RETRY_DELAY.saturating_sub(asked.elapsed())).await;
         }
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 pub struct LeaderContact {
     start: Instant,
     /// The time of the last contact in milliseconds after `start`, or 0 if there was none.
-    heard_ms: AtomicU64,
+    last_contact_ms: AtomicU64,
     /// Silence for longer than this means that the leader may be gone.
     lease: Duration,
 }
@@ -19,7 +19,7 @@ impl LeaderContact {
     pub fn new(election_timeout_max_ms: u64) -> Self {
         Self {
             start: Instant::now(),
-            heard_ms: AtomicU64::new(0),
+            last_contact_ms: AtomicU64::new(0),
             lease: Duration::from_millis(2 * election_timeout_max_ms),
         }
     }
@@ -28,15 +28,15 @@ impl LeaderContact {
         self.lease
     }
 
-    pub(super) fn heard(&self) {
+    pub(super) fn record(&self) {
         let now_ms = u64::try_from(self.start.elapsed().as_millis())
             .unwrap_or(u64::MAX)
             .max(1);
-        self.heard_ms.fetch_max(now_ms, Ordering::Relaxed);
+        self.last_contact_ms.fetch_max(now_ms, Ordering::Relaxed);
     }
 
     pub(super) fn is_fresh(&self) -> bool {
-        match self.heard_ms.load(Ordering::Relaxed) {
+        match self.last_contact_ms.load(Ordering::Relaxed) {
             0 => false,
             heard_ms => self.start.elapsed().saturating_sub(Duration::from_millis(heard_ms)) <= self.lease,
         }

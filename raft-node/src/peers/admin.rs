@@ -102,8 +102,8 @@ impl AdminRefusal {
 }
 
 impl Change {
-    pub fn into_api(self) -> replica::Change {
-        replica::Change {
+    pub fn into_api(self) -> replica::MembershipChange {
+        replica::MembershipChange {
             kind: match self.kind {
                 ChangeKind::Add => replica::ChangeKind::Add,
                 ChangeKind::Replace => replica::ChangeKind::Replace,

@@ -26,9 +26,9 @@ pub(super) struct AppendServer<S: StateStore> {
     core: Arc<NodeCore<S>>,
     answers: FuturesOrdered<BoxFuture<'static, Answer>>,
     /// The session in which an append was refused. Its later appends are dropped, and the sender starts a new session.
-    over: Option<u64>,
+    refused_session: Option<u64>,
     /// Set once writing to the peer has failed. Appends that the peer has sent are still written to the log.
-    deaf: bool,
+    write_failed: bool,
 }
 
 impl<S: StateStore> AppendServer<S> {
@@ -37,8 +37,8 @@ impl<S: StateStore> AppendServer<S> {
             wire,
             core,
             answers: FuturesOrdered::new(),
-            over: None,
-            deaf: false,
+            refused_session: None,
+            write_failed: false,
         }
     }
 
@@ -50,7 +50,7 @@ impl<S: StateStore> AppendServer<S> {
                 // Poll this branch first, so that each append reaches the core before the next one is read.
                 Some(answer) = self.answers.next() => self.reply(answer).await,
                 request = next_request(&mut self.wire), if self.answers.len() < APPENDS_MAX => {
-                    if !self.take(request) {
+                    if !self.enqueue(request) {
                         return;
                     }
                 }
@@ -67,7 +67,7 @@ impl<S: StateStore> AppendServer<S> {
 
     /// Queues an append. Returns false at the end of the stream, for an invalid frame, or if this node is refused
     /// because its history differs from the leader's.
-    fn take(&mut self, request: Option<Frame<Request>>) -> bool {
+    fn enqueue(&mut self, request: Option<Frame<Request>>) -> bool {
         let Some(frame) = request else { return false };
         let Request::StreamAppend { session, append } = frame.body else {
             tracing::warn!("a peer sent an unexpected request on an append connection; closing it");
@@ -78,7 +78,7 @@ impl<S: StateStore> AppendServer<S> {
             return false;
         }
         match append.into_raft() {
-            Ok(_) if self.over == Some(session) => true,
+            Ok(_) if self.refused_session == Some(session) => true,
             Ok(append) => {
                 self.answers
                     .push_back(answer(self.core.clone(), session, append).boxed());
@@ -96,16 +96,16 @@ impl<S: StateStore> AppendServer<S> {
         let mut next = Some(first);
         while let Some((session, outcome)) = next {
             if !matches!(outcome, StreamOutcome::Matching(_)) {
-                self.over = Some(session);
+                self.refused_session = Some(session);
             }
             let body = Reply::StreamAppend { session, outcome };
-            if !self.deaf {
+            if !self.write_failed {
                 let fed = self.wire.feed(encode_frame(&Frame { id: 0, body })).await;
                 self.check(fed);
             }
             next = self.answers.next().now_or_never().flatten();
         }
-        if !self.deaf {
+        if !self.write_failed {
             let flushed = self.wire.flush().await;
             self.check(flushed);
         }
@@ -114,7 +114,7 @@ impl<S: StateStore> AppendServer<S> {
     fn check(&mut self, written: std::io::Result<()>) {
         if let Err(error) = written {
             tracing::debug!(%error, "writing to a peer failed");
-            self.deaf = true;
+            self.write_failed = true;
         }
     }
 }

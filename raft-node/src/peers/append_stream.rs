@@ -46,7 +46,7 @@ pub struct AppendLink {
 
 /// Why a stream has broken.
 #[derive(Debug)]
-pub enum Broken {
+pub enum StreamError {
     /// The connection closed, or the peer sent invalid data.
     Connection(String),
     /// The connection closed while no append was pending, so there is nothing to retry.
@@ -55,7 +55,7 @@ pub enum Broken {
     Stalled,
 }
 
-impl From<io::Error> for Broken {
+impl From<io::Error> for StreamError {
     fn from(error: io::Error) -> Self {
         Self::Connection(error.to_string())
     }
@@ -86,7 +86,7 @@ impl AppendLink {
 }
 
 /// The state of one stream of appends.
-pub struct Exchange<S> {
+pub struct AppendStream<S> {
     /// The requests from openraft, or `None` after their end.
     input: Option<S>,
     /// The stream's number. Replies to earlier streams on the same connection have another number.
@@ -101,14 +101,19 @@ pub struct Exchange<S> {
     pace: Pace,
     unflushed: bool,
     /// The time of the last progress: a reply, or a send while nothing was in flight.
-    moved: Instant,
-    /// The stall timer. It is reset from `moved` only when it fires, not for each append.
+    last_progress: Instant,
+    /// The stall timer. It is reset from `last_progress` only when it fires, not for each append.
     stall: Pin<Box<Sleep>>,
 }
 
-impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
+impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
     /// Starts a stream and sends its first request.
-    pub fn begin(link: &mut AppendLink, first: AppendRequest, input: S, metrics: InFlight) -> Result<Self, Broken> {
+    pub fn begin(
+        link: &mut AppendLink,
+        first: AppendRequest,
+        input: S,
+        metrics: InFlight,
+    ) -> Result<Self, StreamError> {
         link.sessions += 1;
         let mut exchange = Self {
             input: Some(input),
@@ -120,7 +125,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
             hold: Box::pin(sleep(HOLD_MAX)),
             pace: Pace::default(),
             unflushed: false,
-            moved: Instant::now(),
+            last_progress: Instant::now(),
             stall: Box::pin(sleep(APPEND_STALL)),
         };
         exchange.send(link, &first)?;
@@ -136,7 +141,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
         &mut self,
         link: &mut AppendLink,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<(StreamOutcome, Sent), Broken>>> {
+    ) -> Poll<Option<Result<(StreamOutcome, Sent), StreamError>>> {
         let polled = self.poll_answer(link, cx);
         if let Poll::Ready(answer) = polled {
             return Poll::Ready(Some(answer));
@@ -149,9 +154,9 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
             return if all_sent { Poll::Ready(None) } else { Poll::Pending };
         }
         while self.stall.as_mut().poll(cx).is_ready() {
-            let until = self.moved + APPEND_STALL;
+            let until = self.last_progress + APPEND_STALL;
             if until <= Instant::now() {
-                return Poll::Ready(Some(Err(Broken::Stalled)));
+                return Poll::Ready(Some(Err(StreamError::Stalled)));
             }
             self.stall.as_mut().reset(until);
         }
@@ -162,15 +167,15 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
         &mut self,
         link: &mut AppendLink,
         cx: &mut Context<'_>,
-    ) -> Poll<Result<(StreamOutcome, Sent), Broken>> {
-        let broken = |reason: &str| Poll::Ready(Err(Broken::Connection(reason.to_owned())));
+    ) -> Poll<Result<(StreamOutcome, Sent), StreamError>> {
+        let broken = |reason: &str| Poll::Ready(Err(StreamError::Connection(reason.to_owned())));
         if link.hung_up.as_mut().poll(cx).is_ready() {
             return broken("the peer stopped responding; reconnecting");
         }
         while let Poll::Ready(bytes) = link.wire.poll_next_unpin(cx) {
             let Some(bytes) = bytes else {
                 return match self.in_flight.is_empty() && self.held.is_none() {
-                    true => Poll::Ready(Err(Broken::Idle)),
+                    true => Poll::Ready(Err(StreamError::Idle)),
                     false => broken("the connection ended"),
                 };
             };
@@ -187,14 +192,14 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
             let Some(sent) = self.in_flight.pop_front() else {
                 return broken("the peer sent a reply although no append was in flight");
             };
-            self.moved = Instant::now();
+            self.last_progress = Instant::now();
             return Poll::Ready(Ok((outcome, sent)));
         }
         Poll::Pending
     }
 
     /// Writes the available requests to the socket, as far as the window allows.
-    fn poll_send(&mut self, link: &mut AppendLink, cx: &mut Context<'_>) -> Result<(), Broken> {
+    fn poll_send(&mut self, link: &mut AppendLink, cx: &mut Context<'_>) -> Result<(), StreamError> {
         // A held append counts toward the window.
         while self.in_flight.len() + usize::from(self.held.is_some()) < IN_FLIGHT_APPENDS_MAX {
             // Stop if the peer does not read, so that the write buffer stays bounded.
@@ -212,7 +217,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
             }
         }
         if self.held.is_some() && self.hold.as_mut().poll(cx).is_ready() {
-            self.pace.nothing_followed();
+            self.pace.on_hold_expired();
             self.send_held(link)?;
         }
         if self.unflushed && link.wire.poll_flush_unpin(cx)?.is_ready() {
@@ -221,16 +226,16 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
         Ok(())
     }
 
-    fn take(&mut self, link: &mut AppendLink, request: AppendRequest) -> Result<(), Broken> {
+    fn take(&mut self, link: &mut AppendLink, request: AppendRequest) -> Result<(), StreamError> {
         let was_held = self.held.take();
         let is_holding = was_held.is_some();
-        if let Some(held) = was_held.filter(|held| !goes_along(held, &request)) {
+        if let Some(held) = was_held.filter(|held| !is_superseded_by(held, &request)) {
             self.send(link, &held)?;
         }
         let now = Instant::now();
         // `begin` always sends a stream's first append, because openraft may be probing where the logs diverge.
         if request.entries.is_empty() && request.prev_log_id == self.sent_upto {
-            if self.pace.told_of_commit(now) {
+            if self.pace.on_commit_notice(now) {
                 // If this append supersedes a held one, the hold timer keeps running.
                 if !is_holding {
                     self.hold.as_mut().reset(now + HOLD_MAX);
@@ -239,19 +244,19 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
                 return Ok(());
             }
         } else {
-            self.pace.entries_came(now);
+            self.pace.on_entries(now);
         }
         self.send(link, &request)
     }
 
-    fn send_held(&mut self, link: &mut AppendLink) -> Result<(), Broken> {
+    fn send_held(&mut self, link: &mut AppendLink) -> Result<(), StreamError> {
         match self.held.take() {
             Some(held) => self.send(link, &held),
             None => Ok(()),
         }
     }
 
-    fn send(&mut self, link: &mut AppendLink, request: &AppendRequest) -> Result<(), Broken> {
+    fn send(&mut self, link: &mut AppendLink, request: &AppendRequest) -> Result<(), StreamError> {
         let frame = encode_frame(&Frame {
             id: 0,
             body: Request::StreamAppend {
@@ -264,7 +269,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
         self.sent_upto = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
         let now = Instant::now();
         if self.in_flight.is_empty() {
-            self.moved = now;
+            self.last_progress = now;
         }
         self.in_flight.push_back(Sent {
             term: request.vote.leader_id.term,
@@ -276,7 +281,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
 }
 
 /// Returns whether `later` tells the peer everything that `held`, an append without entries, does.
-fn goes_along(held: &AppendRequest, later: &AppendRequest) -> bool {
+fn is_superseded_by(held: &AppendRequest, later: &AppendRequest) -> bool {
     later.vote == held.vote && later.prev_log_id == held.prev_log_id && later.leader_commit >= held.leader_commit
 }
 
@@ -284,24 +289,24 @@ fn goes_along(held: &AppendRequest, later: &AppendRequest) -> bool {
 /// entries followed the last such append. So if entries are sparse, commits reach the peer without delay.
 #[derive(Debug, Default)]
 struct Pace {
-    told: Option<Instant>,
+    last_commit_notice: Option<Instant>,
     is_close: bool,
 }
 
 impl Pace {
     /// Records a commit-only append, and returns whether to hold it.
-    fn told_of_commit(&mut self, now: Instant) -> bool {
-        self.told = Some(now);
+    fn on_commit_notice(&mut self, now: Instant) -> bool {
+        self.last_commit_notice = Some(now);
         self.is_close
     }
 
-    fn entries_came(&mut self, now: Instant) {
-        if let Some(told) = self.told.take() {
+    fn on_entries(&mut self, now: Instant) {
+        if let Some(told) = self.last_commit_notice.take() {
             self.is_close = now.duration_since(told) <= HOLD_MAX;
         }
     }
 
-    fn nothing_followed(&mut self) {
+    fn on_hold_expired(&mut self) {
         *self = Self::default();
     }
 }

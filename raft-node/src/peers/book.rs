@@ -11,19 +11,19 @@ use crate::config::InitialMember;
 use crate::types::{Member, Membership};
 
 #[derive(Debug)]
-pub struct PeerBook {
+pub struct MemberList {
     pub id: u64,
     pub store_id: u128,
     pub(crate) confirmations: Confirmations,
     /// The lock is held only for look-ups, never across an await.
-    known: RwLock<Known>,
+    known: RwLock<Peers>,
     /// A counter that increases when the set of allowed peers may have changed, so that open connections are checked
     /// again.
-    news: watch::Sender<u64>,
+    changed: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct Peers {
     cluster_id: Option<String>,
     /// Addresses from this node's flags, or from the cluster that it asked to join. For a node that the log lists, a
     /// hint is only a fallback address. It is needed when an operator moves all nodes at once: the flags have the new
@@ -38,7 +38,7 @@ struct Known {
 
 /// Why the node at the other end of a connection fails the identity check.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Stranger {
+pub enum IdentityError {
     #[error(
         "node {id} has store {found:032x}, but the cluster knows it with store {known:032x}: its disk was wiped or swapped"
     )]
@@ -51,18 +51,18 @@ pub enum Stranger {
     Removed { id: u64 },
 }
 
-impl PeerBook {
+impl MemberList {
     pub fn new(id: u64, store_id: u128, hints: &[InitialMember], cluster_id: Option<String>) -> Self {
         Self {
             id,
             store_id,
             confirmations: Confirmations::default(),
-            known: RwLock::new(Known {
+            known: RwLock::new(Peers {
                 cluster_id,
                 hints: by_id(hints),
-                ..Known::default()
+                ..Peers::default()
             }),
-            news: watch::Sender::new(0),
+            changed: watch::Sender::new(0),
         }
     }
 
@@ -87,18 +87,18 @@ impl PeerBook {
     /// Replaces the address hints with those that the cluster sent to this joining node.
     pub fn set_hints(&self, hints: &[InitialMember]) {
         self.write().hints = by_id(hints);
-        self.tell();
+        self.notify();
     }
 
     /// Replaces the members. Called whenever the effective membership changes.
     pub fn set_members(&self, membership: &Membership) {
         self.write().members = membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
-        self.tell();
+        self.notify();
     }
 
     pub fn set_removed(&self, removed: Arc<BTreeMap<u64, u128>>) {
         self.write().removed = removed;
-        self.tell();
+        self.notify();
     }
 
     /// Sets the node that the leader is trying to contact. Pass `None` once it has become a learner or the leader has
@@ -107,13 +107,13 @@ impl PeerBook {
         self.write().candidate = candidate;
     }
 
-    fn tell(&self) {
-        self.news.send_modify(|news| *news += 1);
+    fn notify(&self) {
+        self.changed.send_modify(|news| *news += 1);
     }
 
     /// Returns a receiver that is notified whenever a peer that was allowed may have become disallowed.
     pub fn news(&self) -> watch::Receiver<u64> {
-        self.news.subscribe()
+        self.changed.subscribe()
     }
 
     /// Returns the members by id, as listed in the log.
@@ -157,7 +157,7 @@ impl PeerBook {
 
     /// Returns the greatest progress that this member is known to have synced.
     pub fn confirmed_by(&self, id: u64) -> Option<Progress> {
-        self.known_store(id).map(|store| self.confirmations.of(store))
+        self.known_store(id).map(|store| self.confirmations.progress_of(store))
     }
 
     /// Records that the member has confirmed `progress` as synced.
@@ -180,12 +180,12 @@ impl PeerBook {
 
     /// Checks the identity of the node at the other end of a connection. Until there is a membership, the nodes of
     /// `--initial-cluster` are accepted; the other end of the handshake still makes its own check.
-    pub fn check(&self, id: u64, store_id: u128, cluster_id: Option<&str>) -> Result<(), Stranger> {
+    pub fn check(&self, id: u64, store_id: u128, cluster_id: Option<&str>) -> Result<(), IdentityError> {
         let known = self.read();
         if let (Some(own), Some(found)) = (known.cluster_id.as_deref(), cluster_id)
             && own != found
         {
-            return Err(Stranger::OtherCluster {
+            return Err(IdentityError::OtherCluster {
                 id,
                 own: own.to_owned(),
                 found: found.to_owned(),
@@ -193,7 +193,7 @@ impl PeerBook {
         }
         match known.members.get(&id) {
             Some(member) if member.store_id == store_id => Ok(()),
-            Some(member) => Err(Stranger::OtherStore {
+            Some(member) => Err(IdentityError::OtherStore {
                 id,
                 known: member.store_id,
                 found: store_id,
@@ -202,20 +202,20 @@ impl PeerBook {
             // A node that is being added is accepted so that it can identify itself. Its reply decides whether it
             // becomes a learner.
             None if known.candidate.as_ref().is_some_and(|candidate| candidate.id == id) => Ok(()),
-            None if known.removed.contains_key(&id) => Err(Stranger::Removed { id }),
+            None if known.removed.contains_key(&id) => Err(IdentityError::Removed { id }),
             // If this node lags, or crashed before it learned any membership, it does not know its newest peers, and
             // can learn of them only from those peers. So it accepts any node of the same cluster: Raft servers process
             // requests from servers that are not in their configuration (Raft paper, section 6).
             None if known.cluster_id.is_some() && known.cluster_id.as_deref() == cluster_id => Ok(()),
-            None => Err(Stranger::NotAMember { id }),
+            None => Err(IdentityError::NotAMember { id }),
         }
     }
 
-    fn read(&self) -> std::sync::RwLockReadGuard<'_, Known> {
+    fn read(&self) -> std::sync::RwLockReadGuard<'_, Peers> {
         self.known.read().expect("no panic while the lock is held")
     }
 
-    fn write(&self) -> std::sync::RwLockWriteGuard<'_, Known> {
+    fn write(&self) -> std::sync::RwLockWriteGuard<'_, Peers> {
         self.known.write().expect("no panic while the lock is held")
     }
 }
@@ -228,7 +228,7 @@ fn by_id(hints: &[InitialMember]) -> BTreeMap<u64, InitialMember> {
 mod tests {
     use super::*;
 
-    fn book() -> PeerBook {
+    fn book() -> MemberList {
         let initial: Vec<_> = (1..=3)
             .map(|id| InitialMember {
                 id,
@@ -236,10 +236,10 @@ mod tests {
                 client_url: format!("u{id}"),
             })
             .collect();
-        PeerBook::new(1, 11, &initial, Some("c".to_owned()))
+        MemberList::new(1, 11, &initial, Some("c".to_owned()))
     }
 
-    fn know(book: &PeerBook) {
+    fn know(book: &MemberList) {
         let member = |id: u64| Member {
             peer_addr: "old".into(),
             client_url: "old".into(),
@@ -254,39 +254,39 @@ mod tests {
     fn before_a_membership_the_initial_nodes_are_let_in() {
         let book = book();
         assert_eq!(book.check(2, 99, None), Ok(()));
-        assert_eq!(book.check(9, 99, None), Err(Stranger::NotAMember { id: 9 }));
+        assert_eq!(book.check(9, 99, None), Err(IdentityError::NotAMember { id: 9 }));
     }
 
     #[test]
-    fn a_wiped_disk_a_stranger_and_another_cluster_are_refused() {
+    fn a_wiped_disk_a_non_member_and_another_cluster_are_refused() {
         let book = book();
         know(&book);
         assert_eq!(book.check(2, 22, Some("c")), Ok(()));
         assert_eq!(
             book.check(2, 23, Some("c")),
-            Err(Stranger::OtherStore {
+            Err(IdentityError::OtherStore {
                 id: 2,
                 known: 22,
                 found: 23
             })
         );
-        assert_eq!(book.check(3, 33, None), Err(Stranger::NotAMember { id: 3 }));
+        assert_eq!(book.check(3, 33, None), Err(IdentityError::NotAMember { id: 3 }));
         assert!(matches!(
             book.check(2, 22, Some("d")),
-            Err(Stranger::OtherCluster { .. })
+            Err(IdentityError::OtherCluster { .. })
         ));
     }
 
     #[test]
-    fn a_peer_of_the_same_cluster_is_let_in_before_the_log_tells_of_it() {
+    fn a_peer_of_the_same_cluster_is_accepted_before_the_log_lists_it() {
         let book = book();
         know(&book);
         assert_eq!(book.check(9, 99, Some("c")), Ok(()));
     }
 
     #[test]
-    fn the_clusters_id_is_believed_from_one_who_knows_this_store() {
-        let book = PeerBook::new(1, 11, &[], None);
+    fn the_cluster_id_is_adopted_only_from_a_peer_that_knows_this_store() {
+        let book = MemberList::new(1, 11, &[], None);
         book.adopt_cluster_id(Some("x"), Some(12));
         book.adopt_cluster_id(Some("x"), None);
         book.adopt_cluster_id(None, Some(11));
@@ -301,7 +301,7 @@ mod tests {
         let book = book();
         know(&book);
         book.set_removed(Arc::new([(3, 33)].into()));
-        assert_eq!(book.check(3, 33, Some("c")), Err(Stranger::Removed { id: 3 }));
+        assert_eq!(book.check(3, 33, Some("c")), Err(IdentityError::Removed { id: 3 }));
         assert!(book.was_removed(3) && !book.was_removed(2));
     }
 
@@ -318,7 +318,7 @@ mod tests {
         assert_eq!(book.check(5, 55, None), Ok(()));
         assert_eq!(book.peer_addrs(5), ["p5"]);
         book.set_candidate(None);
-        assert_eq!(book.check(5, 55, None), Err(Stranger::NotAMember { id: 5 }));
+        assert_eq!(book.check(5, 55, None), Err(IdentityError::NotAMember { id: 5 }));
     }
 
     #[test]

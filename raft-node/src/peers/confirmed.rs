@@ -57,10 +57,10 @@ impl fmt::Display for Progress {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Refusal {
     #[error(
-        "its data has gone back in time: node {told_by} knows that it had synced {confirmed}, but it has only {found}"
+        "its data has gone back in time: node {reported_by} knows that it had synced {confirmed}, but it has only {found}"
     )]
     RolledBack {
-        told_by: u64,
+        reported_by: u64,
         confirmed: Progress,
         found: Progress,
     },
@@ -86,7 +86,7 @@ pub(crate) struct Confirmations {
 
 impl Confirmations {
     /// Sets how the checks read this node's own log and state.
-    pub(crate) fn set_own(&self, own: impl Fn() -> OwnState + Send + Sync + 'static) {
+    pub(crate) fn set_own_state_reader(&self, own: impl Fn() -> OwnState + Send + Sync + 'static) {
         let was_set = self.own.set(Box::new(own)).is_err();
         assert!(!was_set, "set_own may be called only once");
     }
@@ -98,7 +98,7 @@ impl Confirmations {
         *known = progress.max(*known);
     }
 
-    pub(crate) fn of(&self, store: u128) -> Progress {
+    pub(crate) fn progress_of(&self, store: u128) -> Progress {
         self.by_store().get(&store).copied().unwrap_or_default()
     }
 
@@ -116,7 +116,7 @@ impl Confirmations {
             let found = Progress::of_own(own());
             if found < confirmed {
                 self.refuse(Refusal::RolledBack {
-                    told_by,
+                    reported_by: told_by,
                     confirmed,
                     found,
                 });
@@ -131,7 +131,7 @@ impl Confirmations {
     pub(crate) fn check_history(&self, vote: Vote, mut entries: impl Iterator<Item = LogId>) -> Result<(), Refusal> {
         if let Some((log, applied)) = self.own.get().map(|own| own())
             && let Some(committed) = log.committed.max(applied)
-            && entries.any(|entry| !fit_one_log(entry, committed))
+            && entries.any(|entry| !can_share_a_log(entry, committed))
         {
             // Our own vote is read after the commit, so it is at least the vote of the leader that committed the entry.
             // A leader with a lower vote may legitimately lack the entry.
@@ -152,7 +152,10 @@ impl Confirmations {
     /// Waits until a check has failed.
     pub(crate) async fn refused(&self) -> Refusal {
         self.refused.cancelled().await;
-        *self.refusal.get().expect("the refusal is set before the token is cancelled")
+        *self
+            .refusal
+            .get()
+            .expect("the refusal is set before the token is cancelled")
     }
 
     fn refuse(&self, refusal: Refusal) {
@@ -173,7 +176,7 @@ impl fmt::Debug for Confirmations {
 
 /// Returns whether both entries can be in the same log. A log has one entry per index, and its leader ids never
 /// decrease.
-fn fit_one_log(a: LogId, b: LogId) -> bool {
+fn can_share_a_log(a: LogId, b: LogId) -> bool {
     match a.index.cmp(&b.index) {
         std::cmp::Ordering::Equal => a == b,
         by_index => a.cmp(&b) == by_index,
@@ -205,7 +208,7 @@ mod tests {
             ..LogState::default()
         };
         let node = Confirmations::default();
-        node.set_own(move || (log, Some(id(3, 10))));
+        node.set_own_state_reader(move || (log, Some(id(3, 10))));
         node
     }
 
@@ -216,7 +219,10 @@ mod tests {
             node().check_progress(2, confirmed).is_ok()
         };
         assert!(passes(3, Some(id(3, 20))) && passes(3, None) && passes(0, None));
-        assert!(passes(2, Some(id(2, 99))), "a later leader may have truncated the node's log");
+        assert!(
+            passes(2, Some(id(2, 99))),
+            "a later leader may have truncated the node's log"
+        );
         assert!(!passes(3, Some(id(3, 21))));
         assert!(!passes(4, None), "the node has forgotten a vote");
     }
@@ -224,7 +230,7 @@ mod tests {
     #[test]
     fn a_state_from_a_snapshot_counts_without_a_log() {
         let node = Confirmations::default();
-        node.set_own(|| (LogState::default(), Some(id(3, 10))));
+        node.set_own_state_reader(|| (LogState::default(), Some(id(3, 10))));
         assert_eq!(node.check_progress(2, Progress::of_applied(id(3, 10))), Ok(()));
     }
 
@@ -250,10 +256,10 @@ mod tests {
     }
 
     #[test]
-    fn a_late_record_takes_nothing_back() {
+    fn a_late_record_does_not_lower_the_progress() {
         let node = node();
         node.record(7, Progress::of_applied(id(3, 5)));
         node.record(7, Progress::of_applied(id(2, 9)));
-        assert_eq!(node.of(7).entry, Some(id(3, 5)));
+        assert_eq!(node.progress_of(7).entry, Some(id(3, 5)));
     }
 }

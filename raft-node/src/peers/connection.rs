@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::frame::{Frame, Purpose, Reply, Request, decode_frame, encode_frame};
-use super::handshake::{Greeted, HANDSHAKE_TIMEOUT, HandshakeError, Wire, greet};
+use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, PeerInfo, Wire, handshake_outgoing};
 use super::pool::Pool;
 
 /// The maximum number of frames that wait for the socket. The queue fills when the peer or the network is too slow.
@@ -54,13 +54,13 @@ pub enum CallError {
 }
 
 /// Dials an address and performs the handshake, which checks that node `to` answers.
-pub(super) async fn reach(
+pub(super) async fn dial_and_handshake(
     addr: String,
     pool: &Pool,
     to: u64,
     purpose: Purpose,
     within: Duration,
-) -> Result<(Wire, Greeted), DialError> {
+) -> Result<(Wire, PeerInfo), DialError> {
     let link = match timeout(within, pool.transport.connect(&addr)).await {
         Ok(Ok(link)) => link,
         Ok(Err(error)) => return Err(DialError::Connect { addr, error }),
@@ -77,7 +77,7 @@ pub(super) async fn reach(
         Err(_) => Err(HandshakeError::Silence),
     };
     let greeted = match opened {
-        Ok(opened) => greet(opened, &pool.book, to, purpose).await,
+        Ok(opened) => handshake_outgoing(opened, &pool.book, to, purpose).await,
         Err(error) => Err(error),
     };
     greeted.map_err(|error| DialError::Handshake { addr, error })
@@ -87,7 +87,7 @@ type Pending = Arc<Mutex<BTreeMap<u64, oneshot::Sender<Reply>>>>;
 
 #[derive(Debug)]
 pub struct Connection {
-    pub greeted: Greeted,
+    pub greeted: PeerInfo,
     next_id: AtomicU64,
     /// Bounded by `SEND_QUEUE_FRAMES`.
     send: mpsc::Sender<Bytes>,
@@ -95,7 +95,7 @@ pub struct Connection {
     /// look-up, never across an await.
     pending: Pending,
     /// The time of the last frame from the peer, in milliseconds after `began`.
-    heard_ms: Arc<AtomicU64>,
+    last_received_ms: Arc<AtomicU64>,
     began: Instant,
     closed: CancellationToken,
     _close_on_drop: DropGuard,
@@ -109,11 +109,11 @@ impl Connection {
         purpose: Purpose,
         within: Duration,
     ) -> Result<Self, DialError> {
-        let (wire, greeted) = reach(addr, pool, to, purpose, within).await?;
+        let (wire, greeted) = dial_and_handshake(addr, pool, to, purpose, within).await?;
         Ok(Self::start(wire, greeted))
     }
 
-    pub(super) fn start(wire: Wire, greeted: Greeted) -> Self {
+    pub(super) fn start(wire: Wire, greeted: PeerInfo) -> Self {
         let (mut sink, stream) = wire.split();
         let (send, mut queue) = mpsc::channel::<Bytes>(SEND_QUEUE_FRAMES);
         let pending = Pending::default();
@@ -155,7 +155,7 @@ impl Connection {
             next_id: AtomicU64::new(1),
             send,
             pending,
-            heard_ms,
+            last_received_ms: heard_ms,
             began,
             _close_on_drop: closed.clone().drop_guard(),
             closed,
@@ -164,7 +164,7 @@ impl Connection {
 
     /// Returns the time since the last frame from the peer.
     pub fn silent_for(&self) -> Duration {
-        let heard = Duration::from_millis(self.heard_ms.load(Ordering::Relaxed));
+        let heard = Duration::from_millis(self.last_received_ms.load(Ordering::Relaxed));
         self.began.elapsed().saturating_sub(heard)
     }
 
@@ -187,7 +187,7 @@ impl Connection {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let frame = encode_frame(&Frame { id, body: request });
         let (tx, rx) = oneshot::channel();
-        let _forget = Forget {
+        let _forget = PendingCallGuard {
             pending: &self.pending,
             id,
         };
@@ -213,12 +213,12 @@ impl Connection {
 }
 
 /// A guard that removes a call from the pending table when it is dropped, so that a cancelled call leaves no entry.
-struct Forget<'a> {
+struct PendingCallGuard<'a> {
     pending: &'a Pending,
     id: u64,
 }
 
-impl Drop for Forget<'_> {
+impl Drop for PendingCallGuard<'_> {
     fn drop(&mut self) {
         self.pending
             .lock()

@@ -10,7 +10,7 @@ use futures::stream::FuturesUnordered;
 use tokio::time::timeout;
 
 /// The next address is tried after this time, or as soon as an attempt fails.
-const NEXT_AFTER: Duration = Duration::from_millis(100);
+const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 
 /// Returns the first attempt that succeeds. If all fail, returns the error of the last one.
 pub(super) async fn connect<T, F>(addresses: Vec<SocketAddr>, attempt: impl Fn(SocketAddr) -> F) -> io::Result<T>
@@ -24,7 +24,7 @@ where
         attempts.extend(untried.next().map(&attempt));
         let ended = match untried.len() {
             0 => Ok(attempts.next().await),
-            _ => timeout(NEXT_AFTER, attempts.next()).await,
+            _ => timeout(ATTEMPT_DELAY, attempts.next()).await,
         };
         match ended {
             Ok(Some(Ok(connected))) => return Ok(connected),

@@ -25,18 +25,18 @@ pub struct Sent {
 
 /// The newest answered request of each peer. Entries are never removed: the map grows only with membership changes.
 #[derive(Debug)]
-pub struct Followed {
+pub struct FollowerAcks {
     newest: watch::Sender<BTreeMap<u64, Sent>>,
 }
 
-impl Default for Followed {
+impl Default for FollowerAcks {
     fn default() -> Self {
         let (newest, _) = watch::channel(BTreeMap::new());
         Self { newest }
     }
 }
 
-impl Followed {
+impl FollowerAcks {
     /// Records that the peer has answered, as a follower, the request described by `sent`.
     pub fn answered(&self, peer: u64, sent: Sent) {
         self.newest.send_if_modified(|newest| {
@@ -80,14 +80,14 @@ mod tests {
     }
 
     /// Returns whether the replies so far confirm node 1 as leader.
-    async fn is_confirmed(followed: &Followed, since: Sent, configs: &[&[u64]]) -> bool {
+    async fn is_confirmed(followed: &FollowerAcks, since: Sent, configs: &[&[u64]]) -> bool {
         let configs: Vec<BTreeSet<u64>> = configs.iter().map(|voters| voters.iter().copied().collect()).collect();
         followed.by_majority(since, 1, || configs.clone()).await
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_majority_has_to_follow_since_then_and_in_the_term() {
-        let followed = Followed::default();
+    async fn a_majority_must_answer_a_later_request_of_the_same_term() {
+        let followed = FollowerAcks::default();
         let before = Instant::now();
         advance(MOMENT).await;
         let since = sent(3, Instant::now());
@@ -99,7 +99,10 @@ mod tests {
             "a reply to an earlier request proves nothing"
         );
         followed.answered(3, sent(2, since.at + MOMENT));
-        assert!(!is_confirmed(&followed, since, three).await, "a reply in another term proves nothing");
+        assert!(
+            !is_confirmed(&followed, since, three).await,
+            "a reply in another term proves nothing"
+        );
         followed.answered(2, since);
         assert!(is_confirmed(&followed, since, three).await);
         assert!(!is_confirmed(&followed, since, &[&[1, 2, 3, 4, 5]]).await);
@@ -110,15 +113,18 @@ mod tests {
         followed.answered(5, since);
         assert!(is_confirmed(&followed, since, &[&[1, 2, 3], &[1, 4, 5]]).await);
         assert!(
-            is_confirmed(&Followed::default(), since, &[&[1]]).await,
+            is_confirmed(&FollowerAcks::default(), since, &[&[1]]).await,
             "a single voter confirms itself"
         );
-        assert!(!is_confirmed(&followed, since, &[]).await, "no voters means no majority");
+        assert!(
+            !is_confirmed(&followed, since, &[]).await,
+            "no voters means no majority"
+        );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_old_answer_that_comes_late_takes_nothing_back() {
-        let followed = Followed::default();
+    async fn a_late_reply_does_not_replace_a_newer_one() {
+        let followed = FollowerAcks::default();
         let early = sent(3, Instant::now());
         advance(MOMENT).await;
         let since = sent(3, Instant::now());
@@ -128,8 +134,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_waits_hears_of_the_answer() {
-        let followed = Arc::new(Followed::default());
+    async fn a_reply_wakes_the_waiter() {
+        let followed = Arc::new(FollowerAcks::default());
         let since = sent(1, Instant::now());
         let waiting = tokio::spawn({
             let followed = followed.clone();

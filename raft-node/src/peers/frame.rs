@@ -79,8 +79,8 @@ pub enum Request {
         session: u64,
         append: Append,
     },
-    PreVote(VoteAsk),
-    Vote(VoteAsk),
+    PreVote(WireVoteRequest),
+    Vote(WireVoteRequest),
     TransferLeader {
         from: Vote,
         to: u64,
@@ -124,7 +124,7 @@ pub enum Request {
         timeout_ms: u64,
     },
     /// A vote request in an election that was started because the leader's process is gone (see `failover`).
-    FailoverVote(VoteAsk),
+    FailoverVote(WireVoteRequest),
     /// A batch of gossip (see `whispers`).
     Whisper {
         news: Vec<Blob>,
@@ -152,12 +152,12 @@ pub enum Reply {
         session: u64,
         outcome: StreamOutcome,
     },
-    Vote(VoteAnswer),
+    Vote(WireVoteResponse),
     TransferLeader(Result<(), String>),
     ReadIndex(Result<LogId, String>),
     /// An encoded `Outcome` without its events.
     Forward(Result<Blob, ForwardError>),
-    Status(StatusAnswer),
+    Status(StatusReply),
     /// The node's Raft core has stopped.
     Stopped(String),
     /// The reply to `LeaderChanges`, `SnapshotBegin` and each `SnapshotChunk`.
@@ -167,18 +167,18 @@ pub enum Reply {
     Admin(Result<AdminReply, AdminRefusal>),
     /// The revision and the hash of the state.
     StateHash(Result<(u64, u128), String>),
-    LostLeader(LostAnswer),
+    LostLeader(LostLeaderReply),
     Whispered,
     File(FileReply),
     Report(Report),
     /// The reply to `Request::Refused`.
-    Noted,
+    RefusalReceived,
 }
 
 /// The reply to `LostLeader`: whether the answering node has lost that leader too, and where its log ends. The log
 /// cannot grow once the leader is gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct LostAnswer {
+pub struct LostLeaderReply {
     pub lost: bool,
     pub last_log_id: Option<LogId>,
 }
@@ -198,10 +198,10 @@ pub enum ForwardError {
 }
 
 /// The status reply of each member, voter or learner, by node id. `None` if the member did not reply.
-pub(crate) type Survey = BTreeMap<u64, Option<StatusAnswer>>;
+pub(crate) type MemberPoll = BTreeMap<u64, Option<StatusReply>>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct StatusAnswer {
+pub struct StatusReply {
     pub id: u64,
     pub state: NodeState,
     pub term: u64,
@@ -265,14 +265,14 @@ pub enum StreamOutcome {
 }
 
 #[derive(Debug, Encode, Decode)]
-pub struct VoteAsk {
+pub struct WireVoteRequest {
     vote: Vote,
     last_log_id: Option<LogId>,
     leadership_transfer: bool,
 }
 
 #[derive(Debug, Encode, Decode)]
-pub struct VoteAnswer {
+pub struct WireVoteResponse {
     vote: Vote,
     granted: bool,
     last_log_id: Option<LogId>,
@@ -404,7 +404,7 @@ impl StreamOutcome {
     }
 }
 
-impl VoteAsk {
+impl WireVoteRequest {
     pub fn from_raft(request: &VoteRequest<TypeConfig>) -> Self {
         Self {
             vote: to_stored_vote(request.vote),
@@ -438,7 +438,7 @@ impl VoteAsk {
     }
 }
 
-impl VoteAnswer {
+impl WireVoteResponse {
     pub fn from_raft(response: VoteResponse<TypeConfig>) -> Self {
         Self {
             vote: to_stored_vote(response.vote),

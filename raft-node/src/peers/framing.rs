@@ -15,13 +15,13 @@ use tokio_util::codec::{Decoder, Encoder};
 /// append: 2 MiB of entries (see `log_store`), or a single entry with a full batch of commands.
 const FRAME_BYTES_MAX: usize = 16 << 20;
 /// The size of the header: the frame's length, the frame's checksum, and the checksum of those two.
-const HEAD_BYTES: usize = 3 * size_of::<u32>();
-const SUMMED_BYTES: usize = 2 * size_of::<u32>();
+const HEADER_BYTES: usize = 3 * size_of::<u32>();
+const CHECKSUMMED_BYTES: usize = 2 * size_of::<u32>();
 
 #[derive(Debug, Default)]
 pub struct Framing {
     /// The length and checksum of the frame whose header has been read.
-    begun: Option<(usize, u32)>,
+    header: Option<(usize, u32)>,
 }
 
 impl Encoder<Bytes> for Framing {
@@ -32,7 +32,7 @@ impl Encoder<Bytes> for Framing {
             let error = format!("a frame of {} bytes exceeds the maximum frame size", frame.len());
             return Err(io::Error::new(io::ErrorKind::InvalidInput, error));
         }
-        wire.reserve(HEAD_BYTES + frame.len());
+        wire.reserve(HEADER_BYTES + frame.len());
         let head = wire.len();
         wire.put_u32(u32::try_from(frame.len()).expect("the length is at most FRAME_BYTES_MAX"));
         wire.put_u32(crc32fast::hash(&frame));
@@ -48,26 +48,26 @@ impl Decoder for Framing {
     type Error = io::Error;
 
     fn decode(&mut self, wire: &mut BytesMut) -> io::Result<Option<BytesMut>> {
-        let (length, sum) = match self.begun {
+        let (length, sum) = match self.header {
             Some(begun) => begun,
             None => {
-                if wire.len() < HEAD_BYTES {
+                if wire.len() < HEADER_BYTES {
                     return Ok(None);
                 }
-                let expected = crc32fast::hash(&wire[..SUMMED_BYTES]);
+                let expected = crc32fast::hash(&wire[..CHECKSUMMED_BYTES]);
                 let (length, sum) = (wire.get_u32() as usize, wire.get_u32());
                 // An oversized frame is rejected even if the header's checksum is correct.
                 if wire.get_u32() != expected || length > FRAME_BYTES_MAX {
                     return Err(damaged());
                 }
-                *self.begun.insert((length, sum))
+                *self.header.insert((length, sum))
             }
         };
         if wire.len() < length {
             wire.reserve(length - wire.len());
             return Ok(None);
         }
-        self.begun = None;
+        self.header = None;
         let frame = wire.split_to(length);
         match crc32fast::hash(&frame) == sum {
             true => Ok(Some(frame)),

@@ -15,12 +15,12 @@ use quorate_state_machine::codec::Kind;
 use tokio::time::timeout;
 use tokio_util::codec::Framed;
 
-use super::book::{PeerBook, Stranger};
+use super::book::{IdentityError, MemberList};
 use super::confirmed::{Progress, Refusal};
 use super::frame::{PROTOCOL_FAILOVER, PROTOCOL_MAX, PROTOCOL_MIN, PROTOCOL_REPORTS, Purpose, decode, encode};
 use super::framing::Framing;
 use super::tls::check_node;
-use super::transport::{BoxLink, Opened, Proof};
+use super::transport::{BoxLink, Proof, SecuredLink};
 
 /// How long each step of a handshake waits for a connected peer that sends nothing.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,7 +41,7 @@ pub struct Hello {
 }
 
 #[derive(Debug, Encode, Decode)]
-pub enum Welcome {
+pub enum HelloReply {
     Accepted {
         protocol: u32,
         id: u64,
@@ -66,7 +66,7 @@ pub enum Welcome {
         run: u128,
     },
     /// Accepted, from protocol version 4 on. Adds the progress that the dialler is known to have confirmed.
-    MetWithProgress {
+    AcceptedV4 {
         protocol: u32,
         id: u64,
         store_id: u128,
@@ -79,7 +79,7 @@ pub enum Welcome {
 
 /// What the handshake revealed about the node that answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Greeted {
+pub struct PeerInfo {
     pub id: u64,
     pub store_id: u128,
     pub cluster_id: Option<String>,
@@ -107,7 +107,7 @@ pub enum HandshakeError {
     #[error("the peer chose protocol version {0}, which this build does not support")]
     Protocol(u32),
     #[error(transparent)]
-    Stranger(#[from] Stranger),
+    Stranger(#[from] IdentityError),
     /// The connection was refused, for example because of a wrong identity or the lack of a common protocol version.
     #[error("refused by the peer: {reason}")]
     Refused {
@@ -134,13 +134,13 @@ impl From<Refusal> for HandshakeError {
 }
 
 /// Performs the dialling side of the handshake.
-pub async fn greet(
-    opened: impl Into<Opened>,
-    book: &PeerBook,
+pub async fn handshake_outgoing(
+    opened: impl Into<SecuredLink>,
+    book: &MemberList,
     to: u64,
     purpose: Purpose,
-) -> Result<(Wire, Greeted), HandshakeError> {
-    let Opened { link, proof } = opened.into();
+) -> Result<(Wire, PeerInfo), HandshakeError> {
+    let SecuredLink { link, proof } = opened.into();
     if let Proof::Certificate(certificate) = &proof {
         check_node(certificate, to).map_err(HandshakeError::Unproven)?;
     }
@@ -158,11 +158,11 @@ pub async fn greet(
     wire.send(encode(Kind::PEER_HELLO, &hello)).await?;
     let welcome = receive(&mut wire).await?;
     let confirmed = match welcome {
-        Welcome::MetWithProgress { confirmed, .. } => Some(confirmed),
+        HelloReply::AcceptedV4 { confirmed, .. } => Some(confirmed),
         _ => None,
     };
     let greeted = match welcome {
-        Welcome::Refused {
+        HelloReply::Refused {
             reason,
             known_store,
             removed,
@@ -173,13 +173,13 @@ pub async fn greet(
                 removed,
             });
         }
-        Welcome::Accepted {
+        HelloReply::Accepted {
             protocol,
             id,
             store_id,
             cluster_id,
             empty,
-        } => Greeted {
+        } => PeerInfo {
             id,
             store_id,
             cluster_id,
@@ -187,7 +187,7 @@ pub async fn greet(
             protocol,
             run: None,
         },
-        Welcome::Met {
+        HelloReply::Met {
             protocol,
             id,
             store_id,
@@ -195,7 +195,7 @@ pub async fn greet(
             empty,
             run,
         }
-        | Welcome::MetWithProgress {
+        | HelloReply::AcceptedV4 {
             protocol,
             id,
             store_id,
@@ -203,7 +203,7 @@ pub async fn greet(
             empty,
             run,
             ..
-        } => Greeted {
+        } => PeerInfo {
             id,
             store_id,
             cluster_id,
@@ -220,7 +220,7 @@ pub async fn greet(
     }
     book.check(greeted.id, greeted.store_id, greeted.cluster_id.as_deref())?;
     if confirmed.is_some() {
-        let of_peer = book.confirmations.of(greeted.store_id);
+        let of_peer = book.confirmations.progress_of(greeted.store_id);
         wire.send(encode(Kind::PEER_HELLO, &of_peer)).await?;
     }
     let checked = book.confirmations.check_progress(to, confirmed.unwrap_or_default());
@@ -240,18 +240,18 @@ pub struct Wiped {
 
 /// Performs the accepting side of the handshake, and returns the dialler's `Hello`. `empty` is whether this node's
 /// store is empty, and `run` is the run id of this process. A refusal is sent to the dialler and returned as an error.
-pub async fn welcome(
-    opened: impl Into<Opened>,
-    book: &PeerBook,
+pub async fn handshake_incoming(
+    opened: impl Into<SecuredLink>,
+    book: &MemberList,
     empty: bool,
     run: u128,
 ) -> Result<(Wire, Hello), (HandshakeError, Option<Wiped>)> {
-    let Opened { link, proof } = opened.into();
+    let SecuredLink { link, proof } = opened.into();
     let mut wire = Framed::new(link, Framing::default());
     let hello: Hello = receive(&mut wire).await.map_err(|error| (error, None))?;
     // If the dialler cannot prove its node id, ignore the rest of its `Hello` and reveal nothing but the reason.
     if let Err(reason) = check_proof(&proof, hello.from) {
-        let refusal = Welcome::Refused {
+        let refusal = HelloReply::Refused {
             reason: reason.clone(),
             known_store: None,
             removed: false,
@@ -278,16 +278,16 @@ pub async fn welcome(
             known,
         });
     let answer = match check_hello(&hello, book) {
-        Ok(protocol) if protocol >= PROTOCOL_REPORTS => Welcome::MetWithProgress {
+        Ok(protocol) if protocol >= PROTOCOL_REPORTS => HelloReply::AcceptedV4 {
             protocol,
             id: book.id,
             store_id: book.store_id,
             cluster_id: book.cluster_id(),
             empty,
             run,
-            confirmed: book.confirmations.of(hello.from_store),
+            confirmed: book.confirmations.progress_of(hello.from_store),
         },
-        Ok(protocol) if protocol >= PROTOCOL_FAILOVER => Welcome::Met {
+        Ok(protocol) if protocol >= PROTOCOL_FAILOVER => HelloReply::Met {
             protocol,
             id: book.id,
             store_id: book.store_id,
@@ -295,7 +295,7 @@ pub async fn welcome(
             empty,
             run,
         },
-        Ok(protocol) => Welcome::Accepted {
+        Ok(protocol) => HelloReply::Accepted {
             protocol,
             id: book.id,
             store_id: book.store_id,
@@ -308,7 +308,7 @@ pub async fn welcome(
                 .filter(|known| meant && *known != hello.from_store);
             // An empty node that uses a removed id has no cluster id. It must be told too, or it would wait forever.
             let same_cluster = hello.cluster_id.is_none() || hello.cluster_id == book.cluster_id();
-            Welcome::Refused {
+            HelloReply::Refused {
                 reason,
                 known_store,
                 removed: same_cluster && book.was_removed(hello.from),
@@ -319,14 +319,14 @@ pub async fn welcome(
         .await
         .map_err(|error| (error.into(), wiped.clone()))?;
     match answer {
-        Welcome::Accepted { .. } | Welcome::Met { .. } => Ok((wire, hello)),
-        Welcome::MetWithProgress { .. } => {
+        HelloReply::Accepted { .. } | HelloReply::Met { .. } => Ok((wire, hello)),
+        HelloReply::AcceptedV4 { .. } => {
             let confirmed = receive(&mut wire).await.map_err(|error| (error, None))?;
             let checked = book.confirmations.check_progress(hello.from, confirmed);
             checked.map_err(|refusal| (refusal.into(), None))?;
             Ok((wire, hello))
         }
-        Welcome::Refused {
+        HelloReply::Refused {
             reason,
             known_store,
             removed,
@@ -363,7 +363,7 @@ async fn receive<T: Decode<()>>(wire: &mut Wire) -> Result<T, HandshakeError> {
 }
 
 /// Checks the dialler's `Hello`. Returns the protocol version to use, or the reason for refusing.
-fn check_hello(hello: &Hello, book: &PeerBook) -> Result<u32, String> {
+fn check_hello(hello: &Hello, book: &MemberList) -> Result<u32, String> {
     if hello.to != book.id {
         return Err(format!("this is node {}, not node {}", book.id, hello.to));
     }
@@ -377,7 +377,7 @@ fn check_hello(hello: &Hello, book: &PeerBook) -> Result<u32, String> {
     if let Some(known) = hello.to_store
         && known != book.store_id
     {
-        return Err(Stranger::OtherStore {
+        return Err(IdentityError::OtherStore {
             id: book.id,
             known,
             found: book.store_id,
@@ -396,7 +396,7 @@ mod tests {
     use super::*;
     use crate::config::InitialMember;
 
-    fn book(id: u64) -> PeerBook {
+    fn book(id: u64) -> MemberList {
         let members: Vec<_> = (1..=2)
             .map(|id| InitialMember {
                 id,
@@ -404,16 +404,16 @@ mod tests {
                 client_url: format!("u{id}"),
             })
             .collect();
-        PeerBook::new(id, u128::from(id) * 11, &members, None)
+        MemberList::new(id, u128::from(id) * 11, &members, None)
     }
 
     #[tokio::test]
-    async fn whoever_answers_says_which_run_of_its_process_it_is() {
+    async fn the_reply_includes_the_run_id() {
         let (near, far) = duplex(1 << 10);
         let (dialler, asked) = (book(1), book(2));
         let (greeted, welcomed) = tokio::join!(
-            greet(Box::new(near) as BoxLink, &dialler, 2, Purpose::Control),
-            welcome(Box::new(far) as BoxLink, &asked, false, 77)
+            handshake_outgoing(Box::new(near) as BoxLink, &dialler, 2, Purpose::Control),
+            handshake_incoming(Box::new(far) as BoxLink, &asked, false, 77)
         );
         let (_, greeted) = greeted.unwrap_or_else(|error| panic!("{error}"));
         assert_eq!((greeted.id, greeted.store_id, greeted.run), (2, 22, Some(77)));
@@ -421,7 +421,7 @@ mod tests {
         assert!(welcomed.is_ok_and(|(_, hello)| hello.from == 1));
     }
 
-    /// An older build cannot decode the newer variants of `Welcome`.
+    /// An older build cannot decode the newer variants of `HelloReply`.
     #[tokio::test]
     async fn a_dialler_of_an_earlier_build_gets_the_answer_of_its_version() {
         let (near, far) = duplex(1 << 10);
@@ -438,15 +438,21 @@ mod tests {
                 to: 2,
                 to_store: None,
             };
-            wire.send(encode(Kind::PEER_HELLO, &hello)).await.expect("the peer reads");
-            let bytes = wire.next().await.expect("the peer replies").expect("the frame is valid");
-            decode::<Welcome>(Kind::PEER_HELLO, &bytes).expect("the reply is a Welcome")
+            wire.send(encode(Kind::PEER_HELLO, &hello))
+                .await
+                .expect("the peer reads");
+            let bytes = wire
+                .next()
+                .await
+                .expect("the peer replies")
+                .expect("the frame is valid");
+            decode::<HelloReply>(Kind::PEER_HELLO, &bytes).expect("the reply is a Welcome")
         };
-        let (answer, welcomed) = tokio::join!(earlier, welcome(Box::new(far) as BoxLink, &asked, true, 77));
+        let (answer, welcomed) = tokio::join!(earlier, handshake_incoming(Box::new(far) as BoxLink, &asked, true, 77));
         assert!(
             matches!(
                 answer,
-                Welcome::Accepted {
+                HelloReply::Accepted {
                     protocol: 2,
                     id: 2,
                     empty: true,

@@ -48,6 +48,6 @@ pub mod snapshot;
 pub mod tls;
 pub mod transport;
 
-pub use book::PeerBook;
+pub use book::MemberList;
 pub use frame::Purpose;
 pub use pool::Pool;

@@ -16,12 +16,13 @@ use openraft::raft::{
 use quorate_storage::log::LogId;
 use tokio::time::Instant;
 
-use super::append_stream::{APPEND_STALL, AppendLink, Broken, Exchange};
+use super::append_stream::{APPEND_STALL, AppendLink, AppendStream, StreamError};
 use super::confirmed::Progress;
 use super::connection::CallError;
 use super::followed::Sent;
 use super::frame::{
-    Append, AppendOutcome, PROTOCOL_FAILOVER, Purpose, Reply, Request, StreamOutcome, VoteAsk, transfer_from_raft,
+    Append, AppendOutcome, PROTOCOL_FAILOVER, Purpose, Reply, Request, StreamOutcome, WireVoteRequest,
+    transfer_from_raft,
 };
 use super::pool::Pool;
 use super::snapshot::{self, SendError};
@@ -97,13 +98,13 @@ impl PeerClient {
 
     /// Returns whether the peer's protocol version supports failover. This connects if necessary, which the vote
     /// request needs anyway.
-    async fn knows_failover(&self, within: Duration) -> Result<bool, RPCError<TypeConfig>> {
+    async fn supports_failover(&self, within: Duration) -> Result<bool, RPCError<TypeConfig>> {
         let connection = self.pool.connection(self.target, Purpose::Control, within).await;
         Ok(connection.map_err(unreachable)?.greeted.protocol >= PROTOCOL_FAILOVER)
     }
 
     /// Returns the connection for appends, dialling it if none is open.
-    async fn reach(&mut self) -> Result<&mut AppendLink, RPCError<TypeConfig>> {
+    async fn append_link(&mut self) -> Result<&mut AppendLink, RPCError<TypeConfig>> {
         let at_hand = self.link.take_if(|link| link.is_open());
         let link = match at_hand {
             Some(link) => link,
@@ -113,18 +114,18 @@ impl PeerClient {
     }
 
     /// Handles a broken stream. Returns the error to report to openraft, or `None` if no append was lost.
-    fn give_up(&mut self, broken: Broken) -> Option<RPCError<TypeConfig>> {
+    fn handle_broken(&mut self, broken: StreamError) -> Option<RPCError<TypeConfig>> {
         match broken {
-            Broken::Connection(reason) => {
+            StreamError::Connection(reason) => {
                 self.link = None;
                 Some(unreachable(reason))
             }
-            Broken::Idle => {
+            StreamError::Idle => {
                 self.link = None;
                 None
             }
             // Keep the connection: late replies belong to the ended stream and will be ignored.
-            Broken::Stalled => Some(
+            StreamError::Stalled => Some(
                 Timeout {
                     action: RPCTypes::AppendEntries,
                     id: self.pool.book.id,
@@ -137,7 +138,7 @@ impl PeerClient {
     }
 
     /// Records that the peer has synced its vote for this node in `term`, and `entry` if there is one.
-    fn confirmed(&self, term: u64, entry: Option<LogId>) {
+    fn record_confirmed(&self, term: u64, entry: Option<LogId>) {
         let leader = self.pool.book.id;
         self.pool.book.confirm(self.target, Progress { term, leader, entry });
     }
@@ -187,7 +188,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                     self.pool.followed.answered(self.target, sent);
                 }
                 if matches!(outcome, AppendOutcome::Success) {
-                    self.confirmed(sent.term, rpc.prev_log_id.map(to_stored_log_id));
+                    self.record_confirmed(sent.term, rpc.prev_log_id.map(to_stored_log_id));
                 }
                 Ok(outcome.into_raft())
             }
@@ -211,7 +212,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             return stream_append_sequential(self, input, option);
         }
         Box::pin(async move {
-            let answers = Answers {
+            let answers = AppendReplies {
                 client: self,
                 input: Some(input),
                 exchange: None,
@@ -235,15 +236,15 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         // So the flag is cleared before sending.
         let failover = rpc.leadership_transfer && self.pool.is_failover(rpc.vote.leader_id.term);
         let request = match failover {
-            false => Request::Vote(VoteAsk::from_raft(&rpc)),
-            true if self.knows_failover(option.hard_ttl()).await? => {
-                Request::FailoverVote(VoteAsk::without_leave(&rpc))
+            false => Request::Vote(WireVoteRequest::from_raft(&rpc)),
+            true if self.supports_failover(option.hard_ttl()).await? => {
+                Request::FailoverVote(WireVoteRequest::without_leave(&rpc))
             }
-            true => Request::Vote(VoteAsk::without_leave(&rpc)),
+            true => Request::Vote(WireVoteRequest::without_leave(&rpc)),
         };
         let response = self.ask_vote(request, option).await?;
         if response.vote_granted {
-            self.confirmed(rpc.vote.leader_id.term, None);
+            self.record_confirmed(rpc.vote.leader_id.term, None);
         }
         Ok(response)
     }
@@ -253,7 +254,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask_vote(Request::PreVote(VoteAsk::from_raft(&rpc)), option).await
+        self.ask_vote(Request::PreVote(WireVoteRequest::from_raft(&rpc)), option)
+            .await
     }
 
     async fn full_snapshot(
@@ -297,14 +299,14 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
 }
 
 /// The replies to a running stream of appends.
-struct Answers<'s, S> {
+struct AppendReplies<'s, S> {
     client: &'s mut PeerClient,
     /// openraft's requests. They move into `exchange` when the first one arrives.
     input: Option<S>,
-    exchange: Option<Exchange<S>>,
+    exchange: Option<AppendStream<S>>,
 }
 
-impl<S: Stream<Item = AppendRequest> + Unpin> Answers<'_, S> {
+impl<S: Stream<Item = AppendRequest> + Unpin> AppendReplies<'_, S> {
     async fn next(&mut self) -> Option<Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>> {
         if self.exchange.is_none() {
             // Wait for the first append before dialling. If the peer was just lost, openraft delays that append by its
@@ -312,13 +314,13 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Answers<'_, S> {
             let mut input = self.input.take()?;
             let first = input.next().await?;
             let metrics = self.client.pool.metrics.in_flight_to(self.client.target);
-            let link = match self.client.reach().await {
+            let link = match self.client.append_link().await {
                 Ok(link) => link,
                 Err(error) => return Some(Err(error)),
             };
-            match Exchange::begin(link, first, input, metrics) {
+            match AppendStream::begin(link, first, input, metrics) {
                 Ok(exchange) => self.exchange = Some(exchange),
-                Err(broken) => return self.client.give_up(broken).map(Err),
+                Err(broken) => return self.client.handle_broken(broken).map(Err),
             }
         }
         let (link, exchange) = (self.client.link.as_mut()?, self.exchange.as_mut()?);
@@ -328,11 +330,11 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Answers<'_, S> {
                     self.client.pool.followed.answered(self.client.target, sent);
                 }
                 if let StreamOutcome::Matching(entry) = outcome {
-                    self.client.confirmed(sent.term, entry);
+                    self.client.record_confirmed(sent.term, entry);
                 }
                 Some(outcome.into_raft().map_err(unreachable))
             }
-            Err(broken) => self.client.give_up(broken).map(Err),
+            Err(broken) => self.client.handle_broken(broken).map(Err),
         }
     }
 }

@@ -10,19 +10,19 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::append_stream::AppendLink;
-use super::book::PeerBook;
+use super::book::MemberList;
 use super::confirmed::Refusal;
 use super::connection::{self, CallError, Connection, DialError};
-use super::followed::Followed;
+use super::followed::FollowerAcks;
 use super::frame::{Purpose, Reply, Request};
-use super::handshake::{Greeted, HandshakeError, Wire};
+use super::handshake::{HandshakeError, PeerInfo, Wire};
 use super::snapshot::Transfers;
 use super::transport::SharedTransport;
 use crate::metrics::PeerMetrics;
 
 /// The minimum time between a failed dial and the next one. A dead node on the same host refuses at once, so without
 /// this delay every write, read and heartbeat would dial it.
-const REDIAL_AFTER: Duration = Duration::from_millis(20);
+const REDIAL_DELAY: Duration = Duration::from_millis(20);
 /// The time-out for connecting, needed because a machine that is gone never answers. It also suits requests that a peer
 /// answers immediately.
 pub const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
@@ -61,11 +61,11 @@ impl std::fmt::Debug for Hooks {
 
 #[derive(Debug)]
 pub struct Pool {
-    pub book: Arc<PeerBook>,
+    pub book: Arc<MemberList>,
     pub transport: SharedTransport,
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
-    pub followed: Followed,
+    pub followed: FollowerAcks,
     /// Cancelled once this node has asked all members for a report. The node takes no part in an election before that,
     /// because any member may know that this node's data has gone back in time.
     pub(crate) first_reports: CancellationToken,
@@ -111,14 +111,14 @@ impl std::fmt::Debug for Spare {
 }
 
 impl Slot {
-    /// Returns an error if the last dial failed less than `REDIAL_AFTER` ago.
+    /// Returns an error if the last dial failed less than `REDIAL_DELAY` ago.
     fn backing_off(&self) -> Option<DialError> {
         let (at, error) = self.failed.as_ref()?;
-        (at.elapsed() < REDIAL_AFTER).then(|| DialError::BackingOff(error.clone()))
+        (at.elapsed() < REDIAL_DELAY).then(|| DialError::BackingOff(error.clone()))
     }
 
     /// Records the result of a dial, and logs when the peer becomes unreachable or reachable again.
-    fn dialled<T>(&mut self, to: u64, purpose: Purpose, dialled: &Result<T, DialError>) {
+    fn record_dial<T>(&mut self, to: u64, purpose: Purpose, dialled: &Result<T, DialError>) {
         match dialled {
             Ok(_) => {
                 if self.failed.take().is_some() {
@@ -137,13 +137,13 @@ impl Slot {
 }
 
 impl Pool {
-    pub fn new(book: Arc<PeerBook>, transport: SharedTransport, metrics: PeerMetrics) -> Arc<Self> {
+    pub fn new(book: Arc<MemberList>, transport: SharedTransport, metrics: PeerMetrics) -> Arc<Self> {
         Arc::new(Self {
             book,
             transport,
             metrics,
             transfers: Arc::default(),
-            followed: Followed::default(),
+            followed: FollowerAcks::default(),
             first_reports: CancellationToken::new(),
             hooks: OnceLock::new(),
             slots: Mutex::default(),
@@ -225,7 +225,7 @@ impl Pool {
             }
         }
         if !self.is_connected(to, Purpose::Append)
-            && let Ok((wire, _)) = self.reach(to, Purpose::Append).await
+            && let Ok((wire, _)) = self.dial_any_address(to, Purpose::Append).await
         {
             let mut slots = self.slots();
             slots.entry((to, Purpose::Append)).or_default().spare = Some(Spare::new(wire));
@@ -274,7 +274,10 @@ impl Pool {
         };
         let waited = tokio::time::timeout(within, dialled.wait_for(Option::is_some)).await;
         match waited {
-            Ok(Ok(dialled)) => dialled.clone().expect("wait_for has seen a result").map_err(DialError::Failed),
+            Ok(Ok(dialled)) => dialled
+                .clone()
+                .expect("wait_for has seen a result")
+                .map_err(DialError::Failed),
             Ok(Err(_)) => Err(DialError::Failed("the attempt to connect was cancelled".to_owned())),
             Err(_) => Err(DialError::Timeout {
                 addr: format!("node {to}"),
@@ -300,11 +303,14 @@ impl Pool {
         };
         let dialled = match ready {
             Some(spare) => Ok(spare),
-            None => self.reach(to, purpose).await.map(|(wire, _)| Spare::new(wire)),
+            None => self
+                .dial_any_address(to, purpose)
+                .await
+                .map(|(wire, _)| Spare::new(wire)),
         };
         let mut slots = self.slots();
         let slot = slots.entry((to, purpose)).or_default();
-        slot.dialled(to, purpose, &dialled);
+        slot.record_dial(to, purpose, &dialled);
         let Spare(link, hang_up) = dialled?;
         slot.hang_up = Some(hang_up);
         Ok(link)
@@ -312,11 +318,11 @@ impl Pool {
 
     /// Dials once and stores the result in the slot.
     async fn dial(&self, to: u64, purpose: Purpose) -> Dialled {
-        let dialled = self.reach(to, purpose).await;
+        let dialled = self.dial_any_address(to, purpose).await;
         let mut slots = self.slots();
         let slot = slots.entry((to, purpose)).or_default();
         slot.dialling = None;
-        slot.dialled(to, purpose, &dialled);
+        slot.record_dial(to, purpose, &dialled);
         let (wire, greeted) = dialled.map_err(|error| error.to_string())?;
         let connection = Arc::new(Connection::start(wire, greeted));
         slot.connection = Some(connection.clone());
@@ -324,10 +330,10 @@ impl Pool {
     }
 
     /// Dials the peer's addresses until one answers.
-    async fn reach(&self, to: u64, purpose: Purpose) -> Result<(Wire, Greeted), DialError> {
+    async fn dial_any_address(&self, to: u64, purpose: Purpose) -> Result<(Wire, PeerInfo), DialError> {
         let mut reached = Err(DialError::NoAddress(to));
         for addr in self.book.peer_addrs(to) {
-            reached = connection::reach(addr, self, to, purpose, DIAL_TIMEOUT).await;
+            reached = connection::dial_and_handshake(addr, self, to, purpose, DIAL_TIMEOUT).await;
             if reached.is_ok() {
                 break;
             }
@@ -344,7 +350,7 @@ impl Pool {
     }
 
     /// Closes all connections to a peer, so that the next use dials it again.
-    fn hang_up(&self, to: u64) {
+    fn close_all(&self, to: u64) {
         for (_, slot) in self.slots().iter_mut().filter(|((peer, _), _)| *peer == to) {
             if let Some(connection) = &slot.connection {
                 connection.hang_up();
@@ -375,7 +381,7 @@ impl Pool {
             && purpose == Purpose::Control
             && connection.silent_for() >= SILENCE_MAX
         {
-            self.hang_up(to);
+            self.close_all(to);
         }
         let reply = reply?;
         if purpose == Purpose::Control {

@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-const SAY_AGAIN: Duration = Duration::from_secs(10);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of remembered messages. Beyond it, all are forgotten and will be logged again.
 const REMEMBERED_MAX: usize = 64;
 
 #[derive(Debug, Default)]
-pub struct Refusals {
+pub struct RefusalLog {
     /// When each pair of peer and reason was last logged. The lock is held only for a look-up, never across an await.
-    said: Mutex<BTreeMap<(String, String), Instant>>,
+    last_logged: Mutex<BTreeMap<(String, String), Instant>>,
 }
 
-impl Refusals {
+impl RefusalLog {
     /// Logs a warning, unless the same peer and reason were logged recently. `peer` is an address, and `what` is the
     /// log message.
     pub fn say(&self, peer: &str, reason: &str, what: &'static str) {
@@ -26,9 +26,9 @@ impl Refusals {
     }
 
     fn is_new(&self, peer: &str, reason: &str) -> bool {
-        let mut said = self.said.lock().expect("no panic while the lock is held");
+        let mut said = self.last_logged.lock().expect("no panic while the lock is held");
         let key = (peer.to_owned(), reason.to_owned());
-        if said.get(&key).is_some_and(|at| at.elapsed() < SAY_AGAIN) {
+        if said.get(&key).is_some_and(|at| at.elapsed() < REPEAT_INTERVAL) {
             return false;
         }
         if said.len() >= REMEMBERED_MAX {
@@ -44,16 +44,16 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_same_is_said_again_only_after_a_while() {
-        let refusals = Refusals::default();
+    async fn a_message_is_repeated_only_after_the_interval() {
+        let refusals = RefusalLog::default();
         assert!(refusals.is_new("a", "expired"));
         assert!(!refusals.is_new("a", "expired"));
         assert!(refusals.is_new("b", "expired") && refusals.is_new("a", "unknown"));
-        tokio::time::advance(SAY_AGAIN).await;
+        tokio::time::advance(REPEAT_INTERVAL).await;
         assert!(refusals.is_new("a", "expired"));
         for number in 0..1000 {
             refusals.is_new("c", &number.to_string());
         }
-        assert!(refusals.said.lock().unwrap().len() <= REMEMBERED_MAX);
+        assert!(refusals.last_logged.lock().unwrap().len() <= REMEMBERED_MAX);
     }
 }

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 /// A name is looked up at most this often, however often it is dialled.
-const LOOK_UP_EVERY: Duration = Duration::from_secs(1);
+const LOOKUP_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// How often a member's name is looked up while it is not being dialled.
-const REFRESH_EVERY: Duration = Duration::from_secs(10);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of cached names, far more than a cluster has members. Beyond it, the name with the oldest look-up
 /// is evicted.
 const NAMES_MAX: usize = 64;
@@ -26,11 +26,11 @@ pub(crate) static SYSTEM: LazyLock<Resolver> =
 pub(crate) struct Resolver {
     look_up: Arc<LookUp>,
     /// The cached names, by `host:port`. The lock is held only to access the map, never across an await.
-    names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
+    names: Mutex<BTreeMap<String, watch::Sender<CacheEntry>>>,
 }
 
 #[derive(Debug, Default)]
-struct Name {
+struct CacheEntry {
     /// The result of the last successful look-up.
     addresses: Vec<SocketAddr>,
     /// The error of the last look-up, if it failed.
@@ -56,7 +56,7 @@ impl Resolver {
             return Ok(vec![address]);
         }
         let entry = self.entry(name);
-        self.refresh(name, &entry, LOOK_UP_EVERY);
+        self.refresh(name, &entry, LOOKUP_INTERVAL_MIN);
         let mut changes = entry.subscribe();
         let known = changes.wait_for(|known| !known.addresses.is_empty() || !known.pending);
         let known = known.await.map_err(io::Error::other)?;
@@ -66,16 +66,16 @@ impl Resolver {
         }
     }
 
-    /// Starts a background look-up of a cached name, if its last one is older than `REFRESH_EVERY`.
-    pub(crate) fn keep_fresh(&self, name: &str) {
+    /// Starts a background look-up of a cached name, if its last one is older than `REFRESH_INTERVAL`.
+    pub(crate) fn refresh_if_due(&self, name: &str) {
         let entry = self.names().get(name).cloned();
         if let Some(entry) = entry {
-            self.refresh(name, &entry, REFRESH_EVERY);
+            self.refresh(name, &entry, REFRESH_INTERVAL);
         }
     }
 
     /// Returns the last good addresses of each name.
-    pub(crate) fn known(&self) -> BTreeMap<String, Vec<SocketAddr>> {
+    pub(crate) fn cached_addresses(&self) -> BTreeMap<String, Vec<SocketAddr>> {
         let names = self.names();
         let known = names
             .iter()
@@ -93,7 +93,7 @@ impl Resolver {
         self.names().get(name)?.borrow().error.clone()
     }
 
-    fn entry(&self, name: &str) -> watch::Sender<Name> {
+    fn entry(&self, name: &str) -> watch::Sender<CacheEntry> {
         let mut names = self.names();
         if names.len() >= NAMES_MAX && !names.contains_key(name) {
             let oldest = names.iter().min_by_key(|(_, entry)| entry.borrow().looked_up);
@@ -104,7 +104,7 @@ impl Resolver {
         names.entry(name.to_owned()).or_default().clone()
     }
 
-    fn refresh(&self, name: &str, entry: &watch::Sender<Name>, every: Duration) {
+    fn refresh(&self, name: &str, entry: &watch::Sender<CacheEntry>, every: Duration) {
         let begins = entry.send_if_modified(|known| {
             let is_due = !known.pending && known.looked_up.is_none_or(|at| at.elapsed() >= every);
             known.pending |= is_due;
@@ -121,12 +121,12 @@ impl Resolver {
         }
     }
 
-    fn names(&self) -> MutexGuard<'_, BTreeMap<String, watch::Sender<Name>>> {
+    fn names(&self) -> MutexGuard<'_, BTreeMap<String, watch::Sender<CacheEntry>>> {
         self.names.lock().expect("nothing panics while it holds the lock")
     }
 }
 
-fn finish(name: &str, entry: &watch::Sender<Name>, found: io::Result<Vec<SocketAddr>>) {
+fn finish(name: &str, entry: &watch::Sender<CacheEntry>, found: io::Result<Vec<SocketAddr>>) {
     entry.send_modify(|known| {
         match found {
             Ok(addresses) => (known.addresses, known.error) = (addresses, None),
@@ -183,10 +183,10 @@ mod tests {
     async fn a_new_address_replaces_the_old_one() {
         let (resolver, answers) = resolver();
         resolver.restore(NAME, at(1));
-        resolver.keep_fresh(NAME);
+        resolver.refresh_if_due(NAME);
         answers.send(Ok(at(2))).unwrap();
         finished(&resolver).await;
-        assert_eq!(resolver.known()[NAME], at(2));
+        assert_eq!(resolver.cached_addresses()[NAME], at(2));
     }
 
     #[tokio::test]
@@ -211,6 +211,6 @@ mod tests {
     fn the_number_of_names_is_bounded() {
         let (resolver, _answers) = resolver();
         (0..2 * NAMES_MAX).for_each(|number| resolver.restore(&format!("n{number}:1"), at(1)));
-        assert_eq!(resolver.known().len(), NAMES_MAX);
+        assert_eq!(resolver.cached_addresses().len(), NAMES_MAX);
     }
 }

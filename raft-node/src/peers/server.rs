@@ -15,13 +15,13 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::append_server::AppendServer;
-use super::book::{PeerBook, Stranger};
+use super::book::{IdentityError, MemberList};
 use super::confirmed::Refusal;
 use super::files::FileReply;
-use super::frame::{AppendOutcome, Blob, Frame, Purpose, Reply, Request, VoteAnswer, decode_frame, encode_frame};
-use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, welcome};
+use super::frame::{AppendOutcome, Blob, Frame, Purpose, Reply, Request, WireVoteResponse, decode_frame, encode_frame};
+use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, handshake_incoming};
 use super::pool::Pool;
-use super::refusals::Refusals;
+use super::refusals::RefusalLog;
 use super::snapshot::Receiver;
 use super::transport::{BoxLink, BoxListener};
 use crate::failover::Cause;
@@ -47,7 +47,7 @@ pub async fn serve<S: StateStore>(
     wiped: impl Fn(Wiped) + Send + Sync + Clone + 'static,
 ) {
     let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let refusals = Arc::new(Refusals::default());
+    let refusals = Arc::new(RefusalLog::default());
     loop {
         let accepted = tokio::select! {
             () = shutdown.cancelled() => return,
@@ -81,7 +81,7 @@ pub async fn serve<S: StateStore>(
 async fn serve_connection<S: StateStore>(
     link: BoxLink,
     from: IpAddr,
-    refusals: &Refusals,
+    refusals: &RefusalLog,
     core: Arc<NodeCore<S>>,
     wiped: impl Fn(Wiped),
 ) {
@@ -90,7 +90,7 @@ async fn serve_connection<S: StateStore>(
         Err(_) => Err(HandshakeError::Silence),
     };
     let welcomed = match received {
-        Ok(opened) => welcome(opened, &core.book, core.is_empty(), core.run.0).await,
+        Ok(opened) => handshake_incoming(opened, &core.book, core.is_empty(), core.run.0).await,
         Err(error) => Err((error, None)),
     };
     let (wire, hello) = match welcomed {
@@ -109,24 +109,28 @@ async fn serve_connection<S: StateStore>(
         }
     };
     tracing::debug!(peer = hello.from, purpose = ?hello.purpose, "a peer connected");
-    let unwelcome = no_longer_welcome(&core.book, &hello);
+    let unwelcome = wait_until_disallowed(&core.book, &hello);
     // The peer counts as connected until everything received from it is in the log.
     let _linked = core.failover.inbound.enter(hello.from);
     let peer = hello.from;
     match hello.purpose {
         Purpose::Append => {
             let mut appends = AppendServer::new(wire, core.clone());
-            while_welcome(peer, appends.run(), unwelcome).await;
+            serve_while_allowed(peer, appends.run(), unwelcome).await;
             appends.finish().await;
         }
-        Purpose::Snapshot => while_welcome(peer, serve_snapshots(wire, core.clone()), unwelcome).await,
+        Purpose::Snapshot => serve_while_allowed(peer, serve_snapshots(wire, core.clone()), unwelcome).await,
         Purpose::Control | Purpose::Forward | Purpose::Bootstrap | Purpose::News | Purpose::Files => {
-            while_welcome(peer, serve_requests(wire, core.clone()), unwelcome).await;
+            serve_while_allowed(peer, serve_requests(wire, core.clone()), unwelcome).await;
         }
     }
 }
 
-async fn while_welcome(peer: u64, served: impl Future<Output = ()>, unwelcome: impl Future<Output = Stranger>) {
+async fn serve_while_allowed(
+    peer: u64,
+    served: impl Future<Output = ()>,
+    unwelcome: impl Future<Output = IdentityError>,
+) {
     tokio::select! {
         () = served => {}
         reason = unwelcome => tracing::info!(peer, %reason, "disconnected a peer that is not allowed any more"),
@@ -135,7 +139,7 @@ async fn while_welcome(peer: u64, served: impl Future<Output = ()>, unwelcome: i
 
 /// Waits until the connected node fails the identity check. That happens if this node learns a membership that excludes
 /// it, or if it leaves the membership.
-async fn no_longer_welcome(book: &PeerBook, hello: &Hello) -> Stranger {
+async fn wait_until_disallowed(book: &MemberList, hello: &Hello) -> IdentityError {
     let mut news = book.news();
     loop {
         news.borrow_and_update();
@@ -197,7 +201,7 @@ async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
         };
         let (core, replies) = (core.clone(), replies.clone());
         tokio::spawn(async move {
-            let body = answer(&core, frame.body).await;
+            let body = handle_request(&core, frame.body).await;
             // Sending fails only if the peer has disconnected.
             let _ = replies.send(encode_frame(&Frame { id: frame.id, body })).await;
             drop(permit);
@@ -220,7 +224,7 @@ async fn admit(pool: &Pool, request: &Request) -> Result<(), Refusal> {
     }
 }
 
-async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
+async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
     if let Err(refusal) = admit(&core.pool, &request).await {
         return Reply::Stopped(refusal.to_string());
     }
@@ -238,11 +242,11 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
             Err(error) => Reply::Stopped(error.to_string()),
         },
         Request::PreVote(ask) => match core.raft.pre_vote(ask.into_raft()).await {
-            Ok(response) => Reply::Vote(VoteAnswer::from_raft(response)),
+            Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
             Err(error) => Reply::Stopped(error.to_string()),
         },
         Request::Vote(ask) => match core.raft.vote(ask.into_raft()).await {
-            Ok(response) => Reply::Vote(VoteAnswer::from_raft(response)),
+            Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
             Err(error) => Reply::Stopped(error.to_string()),
         },
         Request::FailoverVote(ask) => {
@@ -252,7 +256,7 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
                 false => ask.into_raft(),
             };
             match core.raft.vote(vote).await {
-                Ok(response) => Reply::Vote(VoteAnswer::from_raft(response)),
+                Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
                 Err(error) => Reply::Stopped(error.to_string()),
             }
         }
@@ -283,9 +287,9 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
         Request::Report => Reply::Report(core.report()),
         Request::Refused { node, reason } => {
             core.peer_is_refused(node, reason);
-            Reply::Noted
+            Reply::RefusalReceived
         }
-        Request::File(request) => Reply::File(match core.own_files() {
+        Request::File(request) => Reply::File(match core.file_storage() {
             // Boxed, because this large future would otherwise enlarge the task of every forwarded write.
             Some(files) => Box::pin(files.answer(request)).await,
             None => FileReply::NotYet,
@@ -296,11 +300,11 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
         }
         Request::Admin { request, timeout_ms } => {
             let deadline = Instant::now() + Duration::from_millis(timeout_ms.min(ADMIN_MS_MAX));
-            Reply::Admin(core.admin_here(request, deadline).await)
+            Reply::Admin(core.admin_as_leader(request, deadline).await)
         }
         Request::StateHash { index, timeout_ms } => {
             let until = Instant::now() + Duration::from_millis(timeout_ms.min(ADMIN_MS_MAX));
-            let hash = core.hash_here(index, until).await;
+            let hash = core.local_hash(index, until).await;
             Reply::StateHash(hash.map(|hash| (hash.revision, hash.hash)))
         }
         Request::StreamAppend { .. }

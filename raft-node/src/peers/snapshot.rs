@@ -45,9 +45,9 @@ impl Transfers {
     }
 }
 
-struct Sending<'a>(&'a Transfers);
+struct SendingGuard<'a>(&'a Transfers);
 
-impl Drop for Sending<'_> {
+impl Drop for SendingGuard<'_> {
     fn drop(&mut self) {
         self.0.sending.fetch_sub(1, Ordering::Relaxed);
     }
@@ -71,10 +71,10 @@ impl From<CallError> for SendError {
 pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> Result<Vote, SendError> {
     let transfers = &pool.transfers;
     transfers.sending.fetch_add(1, Ordering::Relaxed);
-    let _sending = Sending(transfers);
+    let _sending = SendingGuard(transfers);
     let Snapshot { meta, snapshot: files } = snapshot;
     let files = files.ok_or_else(|| SendError::Failed("this node could not write a snapshot".to_owned()))?;
-    let mut reader = reading(move || SnapshotReader::open(files)).await?;
+    let mut reader = read_blocking(move || SnapshotReader::open(files)).await?;
     let record = MembershipRecord {
         stored: meta.last_membership,
         ..MembershipRecord::default()
@@ -90,11 +90,11 @@ pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> 
     let connection = pool.connection(to, Purpose::Snapshot, CHUNK_TIMEOUT).await;
     if connection.map_err(CallError::from)?.greeted.protocol >= PROTOCOL_REPORTS {
         let entries = pool.book.confirmations.leader_changes.all();
-        taken(pool, to, Request::LeaderChanges { vote, entries }).await?;
+        send_part(pool, to, Request::LeaderChanges { vote, entries }).await?;
     }
-    taken(pool, to, begin).await?;
+    send_part(pool, to, begin).await?;
     loop {
-        let (back, chunk) = reading(move || {
+        let (back, chunk) = read_blocking(move || {
             let chunk = reader.next_chunk()?;
             Ok((reader, chunk))
         })
@@ -102,7 +102,7 @@ pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> 
         reader = back;
         let Some(chunk) = chunk else { break };
         let sent = chunk.bytes.len() as u64;
-        taken(pool, to, Request::SnapshotChunk(chunk)).await?;
+        send_part(pool, to, Request::SnapshotChunk(chunk)).await?;
         transfers.sent_bytes.fetch_add(sent, Ordering::Relaxed);
     }
     match pool
@@ -118,7 +118,7 @@ pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> 
     }
 }
 
-async fn taken(pool: &Arc<Pool>, to: u64, request: Request) -> Result<(), SendError> {
+async fn send_part(pool: &Arc<Pool>, to: u64, request: Request) -> Result<(), SendError> {
     match pool.call(to, Purpose::Snapshot, request, CHUNK_TIMEOUT).await? {
         Reply::SnapshotTaken(Ok(())) => Ok(()),
         Reply::SnapshotTaken(Err(reason)) | Reply::Stopped(reason) => Err(SendError::Failed(reason)),
@@ -126,7 +126,9 @@ async fn taken(pool: &Arc<Pool>, to: u64, request: Request) -> Result<(), SendEr
     }
 }
 
-async fn reading<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> Result<T, SendError> {
+async fn read_blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, SendError> {
     let done = run_blocking(work).await;
     done.map_err(|error| SendError::Failed(format!("failed to read the snapshot: {error}")))
 }
@@ -172,7 +174,7 @@ impl Receiver {
         };
         tracing::info!(bytes = manifest.total_bytes(), ?last_log_id, "receiving a snapshot");
         let dir = self.dir.clone();
-        let writer = storing(move || {
+        let writer = store_blocking(move || {
             std::fs::create_dir_all(&dir)?;
             let unique = uuid::Uuid::new_v4();
             SnapshotWriter::begin(&dir.join(format!("incoming-{unique}")), manifest)
@@ -187,7 +189,7 @@ impl Receiver {
             return Err("no snapshot was begun on this connection".to_owned());
         };
         let bytes = chunk.bytes.len() as u64;
-        let writer = storing(move || {
+        let writer = store_blocking(move || {
             writer.write(&chunk)?;
             Ok(writer)
         })
@@ -201,7 +203,7 @@ impl Receiver {
         let Some(Incoming { vote, meta, writer }) = self.incoming.take() else {
             return Err("no snapshot was begun on this connection".to_owned());
         };
-        let files = storing(move || writer.finish()).await?;
+        let files = store_blocking(move || writer.finish()).await?;
         let snapshot = Snapshot {
             meta,
             snapshot: Some(Arc::new(files)),
@@ -214,7 +216,7 @@ impl Receiver {
     }
 }
 
-async fn storing<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> Result<T, String> {
+async fn store_blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> Result<T, String> {
     let done = run_blocking(work).await;
     done.map_err(|error| format!("failed to store the snapshot: {error}"))
 }

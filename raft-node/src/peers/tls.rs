@@ -15,7 +15,10 @@ use std::task::{Context, Poll};
 
 use anyhow::anyhow;
 use futures::future::BoxFuture;
-use quorate_api::tls::{FIRST_BYTE, Facts, Live, Made, TlsMetrics, certified, facts, facts_of_chain, part};
+use quorate_api::tls::{
+    CertificateInfo, HANDSHAKE_RECORD_TYPE, Loaded, Reloading, TlsMetrics, certificate_info, certified_key, chain_info,
+    close_gracefully,
+};
 use quorate_client::tls::{explain, pem, provider};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
@@ -30,8 +33,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::open_links::OpenLinks;
-use super::refusals::Refusals;
-use super::transport::{BoxLink, Link, Opened, Proof, Tcp, Transport};
+use super::refusals::RefusalLog;
+use super::transport::{BoxLink, Link, Proof, SecuredLink, Tcp, Transport};
 use crate::config::PeerFiles;
 
 const PORT: &str = "peer";
@@ -46,7 +49,7 @@ pub fn host_of(id: u64) -> String {
 ///
 /// # Errors
 /// If it does not. The message names the nodes that it belongs to, if any.
-pub fn check_node(certificate: &Facts, id: u64) -> Result<(), String> {
+pub fn check_node(certificate: &CertificateInfo, id: u64) -> Result<(), String> {
     let host = host_of(id);
     if certificate.hosts.contains(&host) {
         return Ok(());
@@ -66,9 +69,9 @@ pub fn check_node(certificate: &Facts, id: u64) -> Result<(), String> {
 ///
 /// # Errors
 /// If a node would not start with these files. The message says why.
-pub fn examine(files: &[Vec<u8>; 3], id: u64) -> Result<Made<()>, String> {
-    let Made { expires_s, flaw, .. } = configs(files, id)?;
-    Ok(Made {
+pub fn check_files(files: &[Vec<u8>; 3], id: u64) -> Result<Loaded<()>, String> {
+    let Loaded { expires_s, flaw, .. } = configs(files, id)?;
+    Ok(Loaded {
         value: (),
         expires_s,
         flaw,
@@ -78,18 +81,18 @@ pub fn examine(files: &[Vec<u8>; 3], id: u64) -> Result<Made<()>, String> {
 /// TCP with TLS on top.
 #[derive(Debug)]
 pub struct Tls {
-    configs: Arc<Live<Configs>>,
+    configs: Arc<Reloading<Configs>>,
     links: Arc<OpenLinks>,
     /// Whether to accept connections without TLS, and to connect without TLS to nodes that lack it.
     optional: bool,
     metrics: TlsMetrics,
-    said: Refusals,
+    refusal_log: RefusalLog,
 }
 
 struct Configs {
     client: Arc<ClientConfig>,
     server: Arc<ServerConfig>,
-    verifier: Arc<OfCluster>,
+    verifier: Arc<ClusterVerifier>,
     /// A hash of each authority's certificate.
     authorities: BTreeSet<u64>,
 }
@@ -101,12 +104,12 @@ impl Tls {
     /// If a file cannot be read or used.
     pub fn open(files: &PeerFiles, id: u64, optional: bool, metrics: TlsMetrics) -> anyhow::Result<Self> {
         let paths = vec![files.own.cert.clone(), files.own.key.clone(), files.ca.clone()];
-        let configs = Live::open(PORT, paths, metrics.clone(), move |files| configs(files, id))
+        let configs = Reloading::open(PORT, paths, metrics.clone(), move |files| configs(files, id))
             .map_err(|why| anyhow!("peer-tls-cert: {why}"))?;
         let links = Arc::new(OpenLinks::default());
         let (shown, open) = (metrics.clone(), Arc::clone(&links));
         configs.observe(move |configs| {
-            open.end_untrusted(&configs.verifier);
+            open.close_untrusted(&configs.verifier);
             let digest = configs.authorities.iter().fold(0, |all, one| all ^ one) >> 32;
             shown.set_authorities(PORT, configs.authorities.len(), digest as u32);
         });
@@ -116,29 +119,29 @@ impl Tls {
             links,
             optional,
             metrics,
-            said: Refusals::default(),
+            refusal_log: RefusalLog::default(),
         })
     }
 
-    async fn encrypt(&self, link: BoxLink) -> io::Result<Opened> {
+    async fn encrypt(&self, link: BoxLink) -> io::Result<SecuredLink> {
         // This name is a placeholder and is not sent. The peer handshake checks the node's real name afterwards.
         let name = ServerName::try_from("quorate.internal").expect("the name is valid");
         let configs = self.configs.get();
         let connector = TlsConnector::from(Arc::clone(&configs.client));
-        self.admit(connector.connect(name, link).await?.into(), &configs)
+        self.register(connector.connect(name, link).await?.into(), &configs)
     }
 
     /// Registers a link whose TLS handshake was made with the configurations `used`.
-    fn admit(&self, stream: TlsStream<impl Link + 'static>, used: &Arc<Configs>) -> io::Result<Opened> {
+    fn register(&self, stream: TlsStream<impl Link + 'static>, used: &Arc<Configs>) -> io::Result<SecuredLink> {
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
-        let proof = shown(&chain)?;
+        let proof = proof_from_chain(&chain)?;
         let link = self.links.add(Box::new(stream), chain);
         // The authorities may have changed during the handshake.
         let current = self.configs.get();
         if !Arc::ptr_eq(used, &current) {
-            self.links.end_untrusted(&current.verifier);
+            self.links.close_untrusted(&current.verifier);
         }
-        Ok(Opened { link, proof })
+        Ok(SecuredLink { link, proof })
     }
 }
 
@@ -151,17 +154,17 @@ impl Transport for Tls {
         true
     }
 
-    fn secure<'a>(&'a self, link: BoxLink, addr: &'a str) -> BoxFuture<'a, io::Result<Opened>> {
+    fn secure<'a>(&'a self, link: BoxLink, addr: &'a str) -> BoxFuture<'a, io::Result<SecuredLink>> {
         Box::pin(async move {
             match self.encrypt(link).await {
-                Err(error) if is_hang_up(&error) && self.optional => {
-                    self.said
+                Err(error) if is_closed_without_alert(&error) && self.optional => {
+                    self.refusal_log
                         .say(addr, "it does not use TLS yet", "connecting to a peer without TLS");
                     let link = Tcp.connect(addr).await?;
                     self.metrics.count_plain(PORT);
                     Ok(link.into())
                 }
-                Err(error) if is_hang_up(&error) => {
+                Err(error) if is_closed_without_alert(&error) => {
                     let why = "the peer closed the connection: does it use TLS (--peer-tls-cert)?";
                     Err(io::Error::new(error.kind(), why))
                 }
@@ -172,19 +175,19 @@ impl Transport for Tls {
         })
     }
 
-    fn receive(&self, mut link: BoxLink) -> BoxFuture<'_, io::Result<Opened>> {
+    fn receive(&self, mut link: BoxLink) -> BoxFuture<'_, io::Result<SecuredLink>> {
         Box::pin(async move {
             let first = link.read_u8().await?;
-            let link = Begun {
+            let link = PeekedLink {
                 first: Some(first),
                 link,
             };
-            if first != FIRST_BYTE {
+            if first != HANDSHAKE_RECORD_TYPE {
                 if self.optional {
                     self.metrics.count_plain(PORT);
                 }
                 let proof = if self.optional { Proof::NotAsked } else { Proof::Missing };
-                return Ok(Opened {
+                return Ok(SecuredLink {
                     link: Box::new(link),
                     proof,
                 });
@@ -192,10 +195,10 @@ impl Transport for Tls {
             let configs = self.configs.get();
             let acceptor = TlsAcceptor::from(Arc::clone(&configs.server));
             match acceptor.accept(link).into_fallible().await {
-                Ok(stream) => self.admit(stream.into(), &configs),
+                Ok(stream) => self.register(stream.into(), &configs),
                 Err((error, link)) => {
                     // Give the peer time to read the TLS alert that explains the failure.
-                    part(link).await;
+                    close_gracefully(link).await;
                     Err(error)
                 }
             }
@@ -205,7 +208,7 @@ impl Transport for Tls {
 
 /// Returns whether the other end closed the connection without a TLS alert. A node without TLS does that, because it
 /// cannot parse the handshake. A node with TLS would send an alert with the reason.
-fn is_hang_up(error: &io::Error) -> bool {
+fn is_closed_without_alert(error: &io::Error) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
     matches!(
         error.kind(),
@@ -213,16 +216,16 @@ fn is_hang_up(error: &io::Error) -> bool {
     )
 }
 
-fn shown(chain: &[CertificateDer<'_>]) -> io::Result<Proof> {
+fn proof_from_chain(chain: &[CertificateDer<'_>]) -> io::Result<Proof> {
     let damaged = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
     let first = chain.first();
     let first = first.ok_or_else(|| damaged("the other side presented no certificate".to_owned()))?;
-    Ok(Proof::Certificate(facts(first).map_err(damaged)?))
+    Ok(Proof::Certificate(certificate_info(first).map_err(damaged)?))
 }
 
 /// Builds this node's client and server configurations from its certificate, its key and the authorities' certificates.
-fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
-    let own = Arc::new(certified(&files[0], &files[1])?);
+fn configs(files: &[Vec<u8>], id: u64) -> Result<Loaded<Configs>, String> {
+    let own = Arc::new(certified_key(&files[0], &files[1])?);
     let (mut roots, mut authorities) = (RootCertStore::empty(), BTreeSet::new());
     for authority in pem::certificates(&files[2]).map_err(|why| format!("the authority's file: {why}"))? {
         authorities.insert(xxh3_64(&authority));
@@ -230,11 +233,11 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
         added.map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;
     }
     let roots = Arc::new(roots);
-    let verifier = Arc::new(OfCluster {
+    let verifier = Arc::new(ClusterVerifier {
         roots: Arc::clone(&roots),
         provider: provider(),
     });
-    let own_facts = facts_of_chain(&own.cert)?;
+    let own_facts = chain_info(&own.cert)?;
     let clients = WebPkiClientVerifier::builder_with_provider(roots, provider()).build();
     let clients = clients.map_err(|error| format!("the authority cannot be used: {error}"))?;
     // Check this node's certificate as its peers will: as a server certificate, and as a client certificate.
@@ -263,7 +266,7 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
         .with_client_cert_verifier(clients)
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
     server.send_tls13_tickets = 0;
-    Ok(Made {
+    Ok(Loaded {
         expires_s: own_facts.expires_s,
         flaw,
         value: Configs {
@@ -277,12 +280,12 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
 
 /// A verifier that checks everything in a certificate except the name.
 #[derive(Debug)]
-struct OfCluster {
+struct ClusterVerifier {
     roots: Arc<RootCertStore>,
     provider: Arc<CryptoProvider>,
 }
 
-impl OfCluster {
+impl ClusterVerifier {
     fn check(&self, chain: &[CertificateDer<'_>]) -> Result<(), rustls::Error> {
         let (first, others) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
         self.check_at(first, others, UnixTime::now())
@@ -300,7 +303,7 @@ impl OfCluster {
     }
 }
 
-impl ServerCertVerifier for OfCluster {
+impl ServerCertVerifier for ClusterVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -339,12 +342,12 @@ impl ServerCertVerifier for OfCluster {
 }
 
 /// A link that replays its first byte, which was read to detect TLS.
-struct Begun {
+struct PeekedLink {
     first: Option<u8>,
     link: BoxLink,
 }
 
-impl AsyncRead for Begun {
+impl AsyncRead for PeekedLink {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if buf.remaining() > 0
             && let Some(first) = self.first.take()
@@ -356,7 +359,7 @@ impl AsyncRead for Begun {
     }
 }
 
-impl AsyncWrite for Begun {
+impl AsyncWrite for PeekedLink {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.link).poll_write(cx, buf)
     }

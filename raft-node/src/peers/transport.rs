@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
-use quorate_api::tls::Facts;
+use quorate_api::tls::CertificateInfo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -22,7 +22,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Link for T {}
 pub type BoxLink = Box<dyn Link>;
 
 /// A link that is ready for the peer handshake, with the other end's proof of identity.
-pub struct Opened {
+pub struct SecuredLink {
     pub link: BoxLink,
     pub proof: Proof,
 }
@@ -32,12 +32,12 @@ pub struct Opened {
 pub enum Proof {
     /// No proof is required, because TLS is off or optional.
     NotAsked,
-    Certificate(Facts),
+    Certificate(CertificateInfo),
     /// The other end connected without TLS, although TLS is required.
     Missing,
 }
 
-impl From<BoxLink> for Opened {
+impl From<BoxLink> for SecuredLink {
     fn from(link: BoxLink) -> Self {
         Self {
             link,
@@ -55,12 +55,12 @@ pub trait Transport: fmt::Debug + Send + Sync {
     }
 
     /// Secures an outgoing link to this address, before the peer handshake. The default does nothing.
-    fn secure<'a>(&'a self, link: BoxLink, _addr: &'a str) -> BoxFuture<'a, io::Result<Opened>> {
+    fn secure<'a>(&'a self, link: BoxLink, _addr: &'a str) -> BoxFuture<'a, io::Result<SecuredLink>> {
         Box::pin(ready(Ok(link.into())))
     }
 
     /// Secures an accepted link, before the peer handshake. The default does nothing.
-    fn receive(&self, link: BoxLink) -> BoxFuture<'_, io::Result<Opened>> {
+    fn receive(&self, link: BoxLink) -> BoxFuture<'_, io::Result<SecuredLink>> {
         Box::pin(ready(Ok(link.into())))
     }
 }
@@ -86,7 +86,7 @@ impl Transport for Tcp {
         Box::pin(async move {
             let addresses = resolver::SYSTEM.resolve(addr).await?;
             let stream = first_address::connect(addresses, TcpStream::connect).await?;
-            tune(&stream)?;
+            configure_socket(&stream)?;
             Ok(Box::new(stream) as BoxLink)
         })
     }
@@ -96,7 +96,7 @@ impl Listener for TcpListener {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxLink, IpAddr)>> {
         Box::pin(async move {
             let (stream, from) = TcpListener::accept(self).await?;
-            if let Err(error) = tune(&stream) {
+            if let Err(error) = configure_socket(&stream) {
                 tracing::debug!(%error, "failed to set up a peer's socket");
             }
             Ok((Box::new(stream) as BoxLink, from.ip()))
@@ -105,7 +105,7 @@ impl Listener for TcpListener {
 }
 
 /// Configures a socket so that small frames are sent at once, and a peer whose machine has vanished is noticed.
-fn tune(stream: &TcpStream) -> io::Result<()> {
+fn configure_socket(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let keepalive = socket2::TcpKeepalive::new()
         .with_time(Duration::from_secs(10))

@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use prometheus::Registry;
-use quorate_api::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions, Written};
+use quorate_api::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions, WriteResult};
 use quorate_state_machine::{
-    Ask, Caller, Command, Conditions, CreateRoom, Envelope, GetRoom, NewMessage, RoomKind, RunId, SendMessages,
-    SpaceId, VERSION_MAX, VERSION_MIN,
+    Caller, Command, Conditions, CreateRoom, Envelope, GetRoom, NewMessage, RoomKind, RunId, SendMessages, SpaceId,
+    TypedQuery, VERSION_MAX, VERSION_MIN,
 };
 use quorate_storage::log::MemoryLog;
 use quorate_storage::state::MemoryState;
@@ -21,7 +21,7 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::gates::Gates;
+use crate::gates::Network;
 
 /// The time-out for every wait. It is long enough for a slow machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -34,7 +34,7 @@ pub(crate) struct Node {
     /// Whether the node's disk reports that a write hangs.
     pub(crate) disk_hangs: Arc<AtomicBool>,
     /// The fatal error with which a real node would have exited, if any.
-    pub(crate) ended: Arc<Mutex<Option<String>>>,
+    pub(crate) fatal_error: Arc<Mutex<Option<String>>>,
     stop_peers: CancellationToken,
 }
 
@@ -44,7 +44,7 @@ pub(crate) struct Cluster {
     /// The ids of the nodes whose build supports only the first cluster version.
     older: BTreeSet<u64>,
     /// The network that carries all connections between the nodes.
-    pub(crate) gates: Gates,
+    pub(crate) network: Network,
     /// The minimum election time-out. The maximum is twice as long.
     election_timeout_ms: u64,
     dir: TempDir,
@@ -61,7 +61,7 @@ impl Cluster {
     }
 
     /// Starts a cluster whose election time-out is longer than any test, so that no time-out can cause an election.
-    pub(crate) async fn start_patient(size: u64) -> Self {
+    pub(crate) async fn start_with_long_timeout(size: u64) -> Self {
         Self::start_with(size, &[], 60_000).await
     }
 
@@ -70,7 +70,7 @@ impl Cluster {
             nodes: Vec::new(),
             members: Vec::new(),
             older: older.iter().copied().collect(),
-            gates: Gates::default(),
+            network: Network::default(),
             election_timeout_ms,
             dir: tempfile::tempdir().unwrap(),
         };
@@ -95,16 +95,16 @@ impl Cluster {
     }
 
     /// Starts a node that knows the others and belongs to no cluster yet.
-    pub(crate) async fn start_stranger(&mut self, id: u64) -> InitialMember {
+    pub(crate) async fn start_non_member(&mut self, id: u64) -> InitialMember {
         let listener = self.listen(id).await;
         self.start_node(id, listener).await;
         self.members.last().unwrap().clone()
     }
 
-    /// Like `start_stranger`, but the node runs an older build.
-    pub(crate) async fn start_older_stranger(&mut self, id: u64) -> InitialMember {
+    /// Like `start_non_member`, but the node runs an older build.
+    pub(crate) async fn start_older_non_member(&mut self, id: u64) -> InitialMember {
         self.older.insert(id);
-        self.start_stranger(id).await
+        self.start_non_member(id).await
     }
 
     async fn start_node(&mut self, id: u64, listener: TcpListener) {
@@ -152,7 +152,7 @@ impl Cluster {
             store_id: u128::from(id) * 1000,
             run: RunId(u128::from(id)),
             wall: Arc::new(raft_node::clock::wall_ms),
-            transport: Arc::new(self.gates.of(id, &config.advertise_peer_addr)),
+            transport: Arc::new(self.network.transport_of(id, &config.advertise_peer_addr)),
             cluster_id: None,
             on_cluster_id: Arc::new(|_| Ok(())),
             log: MemoryLog::new(),
@@ -174,7 +174,7 @@ impl Cluster {
             metrics,
             free,
             disk_hangs,
-            ended,
+            fatal_error: ended,
             stop_peers,
         });
     }
@@ -193,7 +193,7 @@ impl Cluster {
     }
 
     /// Waits until all nodes are at this cluster version. The leader raises the version by itself.
-    pub(crate) async fn at_version(&self, version: u32) {
+    pub(crate) async fn until_version(&self, version: u32) {
         until("the cluster is at that version", || {
             let at = |node: &Node| node.core.applied.borrow().version;
             self.nodes.iter().all(|node| at(node) == version).then_some(())
@@ -240,21 +240,21 @@ impl Node {
         self.stop_peers.cancel();
     }
 
-    pub(crate) async fn write(&self, command: Command) -> Result<Written, ReplicaError> {
+    pub(crate) async fn write(&self, command: Command) -> Result<WriteResult, ReplicaError> {
         self.core
             .write(
                 envelope(command),
                 WriteOptions {
-                    deadline: soon(),
+                    deadline: default_deadline(),
                     redirect: false,
                 },
             )
             .await
     }
 
-    pub(crate) async fn read<Q: Ask>(&self, question: Q, level: Level) -> Result<Q::Answer, ReplicaError> {
+    pub(crate) async fn read<Q: TypedQuery>(&self, question: Q, level: Level) -> Result<Q::Answer, ReplicaError> {
         let options = ReadOptions {
-            deadline: soon(),
+            deadline: default_deadline(),
             level,
             min_position: None,
         };
@@ -270,7 +270,7 @@ impl Node {
 }
 
 /// Returns a deadline that any working operation meets.
-pub(crate) fn soon() -> std::time::Instant {
+pub(crate) fn default_deadline() -> std::time::Instant {
     std::time::Instant::now() + WAIT_TIMEOUT
 }
 
@@ -317,5 +317,7 @@ pub(crate) async fn until<T>(what: &str, mut poll: impl FnMut() -> Option<T>) ->
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     });
-    waited.await.unwrap_or_else(|_| panic!("timed out waiting until {what}"))
+    waited
+        .await
+        .unwrap_or_else(|_| panic!("timed out waiting until {what}"))
 }

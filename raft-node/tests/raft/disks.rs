@@ -62,7 +62,7 @@ async fn a_leader_whose_disk_hangs_hands_over() {
     .await;
     cluster.nodes[leader].write(create_room("lobby")).await.unwrap();
     assert_eq!(
-        *cluster.nodes[leader].ended.lock().unwrap(),
+        *cluster.nodes[leader].fatal_error.lock().unwrap(),
         None,
         "the old leader must keep running as a follower"
     );
@@ -73,7 +73,7 @@ async fn a_leader_whose_disk_hangs_hands_over() {
 async fn a_leader_whose_disk_hangs_exits_if_no_node_takes_over() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     until("the leader knows that all nodes have its whole log", || {
         let metrics = cluster.nodes[leader].core.raft.metrics().borrow_watched().clone();
         let mut matched = metrics.replication?.into_values();
@@ -86,7 +86,10 @@ async fn a_leader_whose_disk_hangs_exits_if_no_node_takes_over() {
         cluster.nodes[n].stop().await;
     }
     cluster.nodes[leader].disk_hangs.store(true, Ordering::Relaxed);
-    let reason = until("the node exits", || cluster.nodes[leader].ended.lock().unwrap().clone()).await;
+    let reason = until("the node exits", || {
+        cluster.nodes[leader].fatal_error.lock().unwrap().clone()
+    })
+    .await;
     assert!(reason.contains("disk hangs"), "{reason}");
     cluster.nodes[leader].stop().await;
 }
@@ -104,7 +107,7 @@ async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
     node.disk_hangs.store(true, Ordering::Relaxed);
     // A hand-over would begin after 600 ms, and the process would exit after 3 s.
     tokio::time::sleep(Duration::from_secs(4)).await;
-    assert_eq!((vote(), node.ended.lock().unwrap().clone()), (before, None));
+    assert_eq!((vote(), node.fatal_error.lock().unwrap().clone()), (before, None));
     for n in (0..3).filter(|n| *n != behind) {
         cluster.nodes[n].stop().await;
     }

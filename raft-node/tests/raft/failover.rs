@@ -6,7 +6,7 @@ use std::time::Duration;
 use openraft::raft::VoteRequest;
 use quorate_storage::log::{LogId, Vote};
 use raft_node::peers::Purpose;
-use raft_node::peers::frame::{Reply, Request, VoteAsk};
+use raft_node::peers::frame::{Reply, Request, WireVoteRequest};
 use raft_node::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
 use crate::cluster::{Cluster, create_room, send, until};
@@ -55,18 +55,18 @@ async fn write(cluster: &Cluster, id: u64, text: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
-    let cluster = Cluster::start_patient(3).await;
+    let cluster = Cluster::start_with_long_timeout(3).await;
     let (old, [one, other]) = await_leader(&cluster).await;
-    cluster.gates.close(old.leader, one);
-    cluster.gates.close(old.leader, other);
+    cluster.network.cut(old.leader, one);
+    cluster.network.cut(old.leader, other);
     until_replaced(&cluster, one, old).await;
     write(&cluster, one, "one").await;
     write(&cluster, other, "other").await;
     let new = vote(&cluster, one).await;
     assert_eq!((new.term, new.committed), (old.term + 1, true));
     // The old leader was running all along. Once reconnected, it learns that it has been replaced.
-    cluster.gates.open(old.leader, one);
-    cluster.gates.open(old.leader, other);
+    cluster.network.heal(old.leader, one);
+    cluster.network.heal(old.leader, other);
     until("all follow the new leader", || {
         let leader = cluster.nodes[old.leader as usize - 1].core.live_leader()?;
         (leader == new.leader).then_some(())
@@ -82,7 +82,7 @@ async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
 /// With TLS, opening a connection is slow, and a failover would have to open several in sequence.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_leader_needs_no_new_connection() {
-    let cluster = Cluster::start_patient(3).await;
+    let cluster = Cluster::start_with_long_timeout(3).await;
     let (old, [one, other]) = await_leader(&cluster).await;
     for (from, to) in [(one, other), (other, one)] {
         let pool = &cluster.nodes[from as usize - 1].core.pool;
@@ -91,9 +91,9 @@ async fn a_new_leader_needs_no_new_connection() {
             until(&what, || pool.is_connected(to, purpose).then_some(())).await;
         }
     }
-    cluster.gates.seal();
-    cluster.gates.close(old.leader, one);
-    cluster.gates.close(old.leader, other);
+    cluster.network.stall_new_connections();
+    cluster.network.cut(old.leader, one);
+    cluster.network.cut(old.leader, other);
     until_replaced(&cluster, one, old).await;
     until_replaced(&cluster, other, old).await;
     write(&cluster, one, "one").await;
@@ -104,9 +104,9 @@ async fn a_new_leader_needs_no_new_connection() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_one_node_has_lost_goes_on_leading() {
-    let cluster = Cluster::start_patient(3).await;
+    let cluster = Cluster::start_with_long_timeout(3).await;
     let (leader, [one, other]) = await_leader(&cluster).await;
-    cluster.gates.close(leader.leader, one);
+    cluster.network.cut(leader.leader, one);
     is_lost(&cluster, one, leader, true).await;
     assert_eq!(cluster.nodes[one as usize - 1].core.live_leader(), None);
     // Give the cut-off node time to ask the other follower several times whether the leader is lost.
@@ -115,7 +115,7 @@ async fn a_leader_that_one_node_has_lost_goes_on_leading() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     is_lost(&cluster, other, leader, false).await;
-    cluster.gates.open(leader.leader, one);
+    cluster.network.heal(leader.leader, one);
     is_lost(&cluster, one, leader, false).await;
     write(&cluster, one, "back").await;
     for id in 1..=3 {
@@ -126,11 +126,11 @@ async fn a_leader_that_one_node_has_lost_goes_on_leading() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resets_of_all_the_leaders_connections_elect_nobody() {
-    let cluster = Cluster::start_patient(3).await;
+    let cluster = Cluster::start_with_long_timeout(3).await;
     let (leader, [one, other]) = await_leader(&cluster).await;
     for text in 0..100 {
-        cluster.gates.reset(leader.leader, one);
-        cluster.gates.reset(leader.leader, other);
+        cluster.network.reset(leader.leader, one);
+        cluster.network.reset(leader.leader, other);
         // Write through a follower, so that the connections are reopened.
         try_write(&cluster, one, text).await;
     }
@@ -151,7 +151,7 @@ async fn try_write(cluster: &Cluster, id: u64, text: u64) {
 /// A candidate that wrongly claims that the leader is lost gets no vote from the leader or from a connected follower.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_false_failover_gets_no_vote() {
-    let cluster = Cluster::start_patient(3).await;
+    let cluster = Cluster::start_with_long_timeout(3).await;
     let (leader, [one, other]) = await_leader(&cluster).await;
     let campaign = Vote {
         term: leader.term + 1,
@@ -166,7 +166,7 @@ async fn a_false_failover_gets_no_vote() {
     let asks: VoteRequest<TypeConfig> = VoteRequest::new(to_raft_vote(campaign), Some(to_raft_log_id(far)));
     let pool = &cluster.nodes[one as usize - 1].core.pool;
     for voter in [leader.leader, other] {
-        let request = Request::FailoverVote(VoteAsk::without_leave(&asks));
+        let request = Request::FailoverVote(WireVoteRequest::without_leave(&asks));
         let reply = pool.call(voter, Purpose::Control, request, CALL_TIMEOUT).await.unwrap();
         let Reply::Vote(answer) = reply else {
             panic!("unexpected reply: {reply:?}")
@@ -192,7 +192,7 @@ async fn a_false_failover_gets_no_vote() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hand_over_needs_no_time_out_either() {
-    let cluster = Cluster::start_patient(3).await;
+    let cluster = Cluster::start_with_long_timeout(3).await;
     let (old, [one, _]) = await_leader(&cluster).await;
     cluster.nodes[old.leader as usize - 1].core.hand_over().await;
     write(&cluster, one, "handed over").await;

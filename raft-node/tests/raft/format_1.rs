@@ -14,7 +14,7 @@ use quorate_storage::transfer::SnapshotWriter;
 use raft_node::membership::{MembershipRecord, decode_payload};
 use raft_node::peers::frame::{Frame, Reply, Request, decode, decode_frame};
 use raft_node::peers::framing::Framing;
-use raft_node::peers::handshake::{Hello, Welcome};
+use raft_node::peers::handshake::{Hello, HelloReply};
 use raft_node::types::{EntryPayload, Membership};
 use tokio_util::codec::Decoder;
 
@@ -78,7 +78,7 @@ impl Sent {
         let greets = self.frame[0] == Kind::PEER_HELLO.tag;
         match (greets, self.asked) {
             (true, true) => format!("{:?}", decode::<Hello>(Kind::PEER_HELLO, &self.frame).unwrap()),
-            (true, false) => format!("{:?}", decode::<Welcome>(Kind::PEER_HELLO, &self.frame).unwrap()),
+            (true, false) => format!("{:?}", decode::<HelloReply>(Kind::PEER_HELLO, &self.frame).unwrap()),
             (false, true) => format!("{:?}", self.request()),
             (false, false) => format!("{:?}", decode_frame::<Reply>(&self.frame).unwrap().body),
         }

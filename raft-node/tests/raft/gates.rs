@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Gates(Arc<Mutex<State>>);
+pub(crate) struct Network(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -24,18 +24,18 @@ struct State {
     sealed: bool,
 }
 
-impl Gates {
+impl Network {
     /// Registers the node's address, and returns the transport for its outgoing connections.
-    pub(crate) fn of(&self, from: u64, addr: &str) -> Gate {
+    pub(crate) fn transport_of(&self, from: u64, addr: &str) -> NodeTransport {
         self.0.lock().unwrap().nodes.insert(addr.to_owned(), from);
-        Gate {
+        NodeTransport {
             gates: self.clone(),
             from,
         }
     }
 
     /// Cuts the link between two nodes in both directions.
-    pub(crate) fn close(&self, one: u64, other: u64) {
+    pub(crate) fn cut(&self, one: u64, other: u64) {
         let mut state = self.0.lock().unwrap();
         for way in [(one, other), (other, one)] {
             state.closed.insert(way);
@@ -44,7 +44,7 @@ impl Gates {
         self.reset(one, other);
     }
 
-    pub(crate) fn open(&self, one: u64, other: u64) {
+    pub(crate) fn heal(&self, one: u64, other: u64) {
         let mut state = self.0.lock().unwrap();
         for way in [(one, other), (other, one)] {
             state.closed.remove(&way);
@@ -62,7 +62,7 @@ impl Gates {
     }
 
     /// Makes all later connection attempts hang forever. Existing connections stay open.
-    pub(crate) fn seal(&self) {
+    pub(crate) fn stall_new_connections(&self) {
         self.0.lock().unwrap().sealed = true;
     }
 
@@ -82,12 +82,12 @@ impl Gates {
 }
 
 #[derive(Debug)]
-pub(crate) struct Gate {
-    gates: Gates,
+pub(crate) struct NodeTransport {
+    gates: Network,
     from: u64,
 }
 
-impl Transport for Gate {
+impl Transport for NodeTransport {
     /// Behaves like TLS, so that nodes open their failover connections in advance.
     fn is_slow_to_open(&self) -> bool {
         true

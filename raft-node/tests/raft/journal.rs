@@ -16,7 +16,7 @@ fn start(node: &Node) -> Option<Revision> {
 async fn the_leader_trims_the_journal_on_all_nodes() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     let begun = start(&cluster.nodes[leader]).unwrap();
     for n in 0..30 {
         let written = cluster.nodes[leader].write(create_room(&n.to_string())).await;

@@ -3,14 +3,14 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::replica::{Level, Replica, Written};
+use quorate_api::replica::{Level, Replica, WriteResult};
 use quorate_state_machine::apply::{Deleted, LockHeld, LockWaiting, Response};
 use quorate_state_machine::{
     AcquireLock, Command, FencingToken, GetLock, GetWait, Lock, LockId, LockWait, ReleaseLock, Revision, Topic,
     WaiterId,
 };
 
-use crate::cluster::{Cluster, Node, soon, until};
+use crate::cluster::{Cluster, Node, default_deadline, until};
 
 fn acquire(node: &Node, ttl_ms: u64, wait_ms: u64) -> Command {
     Command::AcquireLock(AcquireLock {
@@ -24,14 +24,14 @@ fn acquire(node: &Node, ttl_ms: u64, wait_ms: u64) -> Command {
     })
 }
 
-fn token(written: Written) -> FencingToken {
+fn token(written: WriteResult) -> FencingToken {
     match written.outcome.response {
         Ok(Response::LockHeld(LockHeld { token, .. })) => token,
         other => panic!("not held: {other:?}"),
     }
 }
 
-fn wait(written: Written) -> (LockId, Revision) {
+fn wait(written: WriteResult) -> (LockId, Revision) {
     match written.outcome.response {
         Ok(Response::LockWaiting(LockWaiting { lock, since })) => (lock, since),
         other => panic!("not waiting: {other:?}"),
@@ -58,7 +58,9 @@ async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait 
             }
         }
     };
-    tokio::time::timeout_at(soon().into(), followed).await.unwrap()
+    tokio::time::timeout_at(default_deadline().into(), followed)
+        .await
+        .unwrap()
 }
 
 /// No client writes while the ttl runs out. The leader proposes a tick, and a waiter on a follower is woken. This also
@@ -133,7 +135,7 @@ async fn waiters_on_a_dead_node_are_dropped() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout_at(soon().into(), left).await.unwrap();
+    tokio::time::timeout_at(default_deadline().into(), left).await.unwrap();
     let released = first
         .write(Command::ReleaseLock(ReleaseLock {
             lock: "l".to_owned(),

@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
-use quorate_api::replica::{AdminError, Change, ChangeStep, NewNode, Replica};
+use quorate_api::replica::{AdminError, ChangeStep, MembershipChange, NewNode, Replica};
 use quorate_state_machine::VERSION_MAX;
 use raft_node::config::InitialMember;
 
-use crate::cluster::{Cluster, Node, create_room, send, soon, until};
+use crate::cluster::{Cluster, Node, create_room, default_deadline, send, until};
 
 pub(crate) fn new_node(member: InitialMember, replaces: Option<u64>) -> NewNode {
     NewNode {
@@ -49,8 +49,11 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
         .await;
     }
 
-    let member = cluster.start_stranger(4).await;
-    let begun = cluster.nodes[1].core.add_node(new_node(member, None), soon()).await;
+    let member = cluster.start_non_member(4).await;
+    let begun = cluster.nodes[1]
+        .core
+        .add_node(new_node(member, None), default_deadline())
+        .await;
     assert_eq!(begun.unwrap().step, ChangeStep::Contacting);
     until_voter(&cluster.nodes[leader], 4).await;
     let received = cluster.nodes[3]
@@ -64,17 +67,28 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
     assert_eq!(cluster.nodes[3].last_seq("lobby").await, 200);
 
     let removed = leader as u64 + 1;
-    cluster.nodes[3].core.remove_node(removed, soon()).await.unwrap();
+    cluster.nodes[3]
+        .core
+        .remove_node(removed, default_deadline())
+        .await
+        .unwrap();
     until("the removed node exits", || {
-        cluster.nodes[leader].ended.lock().unwrap().clone()
+        cluster.nodes[leader].fatal_error.lock().unwrap().clone()
     })
     .await;
     let gone = cluster.nodes.remove(leader);
     gone.stop().await;
-    assert!(gone.ended.lock().unwrap().as_ref().unwrap().contains("was removed"));
+    assert!(
+        gone.fatal_error
+            .lock()
+            .unwrap()
+            .as_ref()
+            .unwrap()
+            .contains("was removed")
+    );
     cluster.nodes[0].write(send("lobby", "after".into())).await.unwrap();
     cluster.assert_equal_states().await;
-    let verified = cluster.nodes[0].core.verify(soon()).await.unwrap();
+    let verified = cluster.nodes[0].core.verify(default_deadline()).await.unwrap();
     assert_eq!(verified.nodes.len(), 3);
     assert!(
         verified.nodes.iter().all(|node| node.hash.is_ok() && !node.differs),
@@ -87,7 +101,10 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
         peer_addr: "127.0.0.1:1".into(),
         client_url: "http://again".into(),
     };
-    let refused = cluster.nodes[0].core.add_node(new_node(again, None), soon()).await;
+    let refused = cluster.nodes[0]
+        .core
+        .add_node(new_node(again, None), default_deadline())
+        .await;
     assert!(matches!(refused, Err(AdminError::Invalid(_))), "{refused:?}");
     cluster.stop().await;
 }
@@ -97,14 +114,14 @@ async fn a_dead_node_is_replaced_in_one_change() {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     cluster.nodes[0].write(create_room("lobby")).await.unwrap();
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     let dead = (leader + 1) % 3;
     let gone = cluster.nodes[dead].core.book.id;
     cluster.nodes[dead].stop().await;
-    let member = cluster.start_stranger(4).await;
+    let member = cluster.start_non_member(4).await;
     let asked = &cluster.nodes[leader].core;
     asked
-        .add_node(new_node(member.clone(), Some(gone)), soon())
+        .add_node(new_node(member.clone(), Some(gone)), default_deadline())
         .await
         .unwrap();
     until("the change is done", || {
@@ -113,7 +130,10 @@ async fn a_dead_node_is_replaced_in_one_change() {
     })
     .await;
     // Repeating a completed change is not an error.
-    let again: Change = asked.add_node(new_node(member, Some(gone)), soon()).await.unwrap();
+    let again: MembershipChange = asked
+        .add_node(new_node(member, Some(gone)), default_deadline())
+        .await
+        .unwrap();
     assert_eq!(again.step, ChangeStep::Done);
     cluster.nodes[3]
         .write(send("lobby", "by the new one".into()))
@@ -140,15 +160,15 @@ async fn a_change_that_would_cost_the_quorum_is_refused() {
             .then_some(())
     })
     .await;
-    let refused = asked.remove_node(alive as u64 + 1, soon()).await;
+    let refused = asked.remove_node(alive as u64 + 1, default_deadline()).await;
     assert!(
         matches!(&refused, Err(AdminError::Conflict(why)) if why.contains("quorum")),
         "{refused:?}"
     );
     // The dead node can be removed, because that leaves two live voters.
-    asked.remove_node(silent, soon()).await.unwrap();
+    asked.remove_node(silent, default_deadline()).await.unwrap();
     assert!(matches!(
-        asked.remove_node(9, soon()).await,
+        asked.remove_node(9, default_deadline()).await,
         Err(AdminError::NotFound(_))
     ));
     cluster.nodes[alive].write(create_room("lobby")).await.unwrap();
@@ -159,7 +179,7 @@ async fn a_change_that_would_cost_the_quorum_is_refused() {
         peer_addr: asked.book.members()[&(leader as u64 + 1)].peer_addr.clone(),
         replaces: None,
     };
-    let refused = asked.add_node(twin, soon()).await;
+    let refused = asked.add_node(twin, default_deadline()).await;
     assert!(matches!(refused, Err(AdminError::AlreadyExists(_))), "{refused:?}");
     cluster.nodes[leader].stop().await;
     cluster.nodes[alive].stop().await;
@@ -170,10 +190,10 @@ async fn leadership_is_transferred_to_the_named_node() {
     let cluster = Cluster::start(3).await;
     for to in [2, 3, 1, 1] {
         let asked = &cluster.nodes[cluster.leader().await % 3].core;
-        assert_eq!(asked.transfer(Some(to), soon()).await, Ok(to));
+        assert_eq!(asked.transfer(Some(to), default_deadline()).await, Ok(to));
         assert_eq!(cluster.leader().await as u64 + 1, to);
     }
-    let refused = cluster.nodes[0].core.transfer(Some(9), soon()).await;
+    let refused = cluster.nodes[0].core.transfer(Some(9), default_deadline()).await;
     assert!(matches!(refused, Err(AdminError::Invalid(_))), "{refused:?}");
     cluster.stop().await;
 }

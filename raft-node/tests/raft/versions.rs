@@ -17,7 +17,7 @@ use raft_node::state_machine::Machine;
 use raft_node::versions::Supported;
 use raft_node::watchers::Watchers;
 
-use crate::cluster::{Cluster, create_room, soon, until};
+use crate::cluster::{Cluster, create_room, default_deadline, until};
 use crate::membership::new_node;
 
 /// Long enough for several member polls, which happen at least twice a second. Sleeping is the only way to check that
@@ -32,8 +32,8 @@ fn too_new(whose: &str) -> String {
 async fn the_version_rises_once_when_all_nodes_support_it() {
     let cluster = Cluster::start(3).await;
     cluster.leader().await;
-    cluster.at_version(VERSION_MAX).await;
-    let status = cluster.nodes[1].core.cluster(soon()).await;
+    cluster.until_version(VERSION_MAX).await;
+    let status = cluster.nodes[1].core.cluster(default_deadline()).await;
     assert_eq!(status.version, VERSION_MAX);
     // The leader does not propose the upgrade again.
     let index = cluster.nodes[0].core.applied.borrow().index();
@@ -49,11 +49,13 @@ async fn the_version_rises_once_when_all_nodes_support_it() {
 async fn one_older_node_holds_the_version_back_and_is_named() {
     let mut cluster = Cluster::start_mixed(3, &[3]).await;
     let leader = cluster.leader().await;
-    let non_member = cluster.start_stranger(4).await;
+    let non_member = cluster.start_non_member(4).await;
     // Give the leader time to poll all members a few times.
     tokio::time::sleep(SEVERAL_POLLS).await;
     let asked = &cluster.nodes[leader].core;
-    let refused = asked.add_node(new_node(non_member.clone(), Some(2)), soon()).await;
+    let refused = asked
+        .add_node(new_node(non_member.clone(), Some(2)), default_deadline())
+        .await;
     let Err(AdminError::Conflict(why)) = refused else {
         panic!("not refused: {refused:?}")
     };
@@ -63,22 +65,25 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
          node 3 (its build supports 1 to 1)"
     );
     // Version 1 features still work, so the node can be added without replacing another.
-    asked.add_node(new_node(non_member, None), soon()).await.unwrap();
+    asked
+        .add_node(new_node(non_member, None), default_deadline())
+        .await
+        .unwrap();
     until("the node is a voter", || {
         asked.raft.voter_ids().any(|id| id == 4).then_some(())
     })
     .await;
-    cluster.at_version(1).await;
+    cluster.until_version(1).await;
     cluster.assert_equal_states().await;
 
     // Node 3 is the only older node, so removing it lets the version rise.
     if leader == 2 {
-        asked.transfer(Some(1), soon()).await.unwrap();
+        asked.transfer(Some(1), default_deadline()).await.unwrap();
     }
-    cluster.nodes[0].core.remove_node(3, soon()).await.unwrap();
+    cluster.nodes[0].core.remove_node(3, default_deadline()).await.unwrap();
     let gone = cluster.nodes.remove(2);
     gone.stop().await;
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     cluster.assert_equal_states().await;
     cluster.stop().await;
 }
@@ -87,10 +92,10 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
 async fn a_new_node_with_too_old_a_build_is_refused() {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
-    cluster.at_version(VERSION_MAX).await;
-    let older = cluster.start_older_stranger(4).await;
+    cluster.until_version(VERSION_MAX).await;
+    let older = cluster.start_older_non_member(4).await;
     let asked = &cluster.nodes[leader].core;
-    asked.add_node(new_node(older, None), soon()).await.unwrap();
+    asked.add_node(new_node(older, None), default_deadline()).await.unwrap();
     let failed = until("the change has failed", || {
         let shown = asked.changes_shown();
         let failed = shown.iter().find(|change| change.node == 4)?.clone().into_api();
@@ -111,13 +116,16 @@ async fn a_node_exits_at_an_unsupported_version_and_the_others_continue() {
         .write(Command::RaiseVersion(RaiseVersion { to: VERSION_MAX }))
         .await
         .unwrap();
-    let reason = until("the old node exits", || cluster.nodes[2].ended.lock().unwrap().clone()).await;
+    let reason = until("the old node exits", || {
+        cluster.nodes[2].fatal_error.lock().unwrap().clone()
+    })
+    .await;
     assert_eq!(reason, too_new("this build"));
     let gone = cluster.nodes.remove(2);
     assert_eq!(gone.core.applied.borrow().version, 1, "its state must not change");
     gone.stop().await;
     cluster.nodes[0].write(create_room("lobby")).await.unwrap();
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     cluster.assert_equal_states().await;
     cluster.stop().await;
 }
@@ -147,7 +155,7 @@ fn older_machine(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_build_refuses_newer_data_at_the_start_and_in_a_snapshot() {
     let cluster = Cluster::start(1).await;
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     let newer = cluster.nodes[0].core.state.clone();
     cluster.stop().await;
     let dir = tempfile::tempdir().unwrap();
@@ -168,5 +176,9 @@ async fn an_older_build_refuses_newer_data_at_the_start_and_in_a_snapshot() {
         .unwrap_err();
     assert_eq!(refused.to_string(), too_new("this build"));
     assert_eq!(ended.lock().unwrap().clone(), Some(too_new("this build")));
-    assert_eq!(machine.applied_now().borrow().version, 1, "the snapshot must not be visible");
+    assert_eq!(
+        machine.applied_now().borrow().version,
+        1,
+        "the snapshot must not be visible"
+    );
 }

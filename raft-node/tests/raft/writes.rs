@@ -3,7 +3,7 @@
 use futures::future::join_all;
 use quorate_api::replica::{Level, Replica, ReplicaError, WriteOptions};
 use quorate_state_machine::apply::{Response, Sent};
-use quorate_state_machine::audit::{Deed, End, Note, Origin};
+use quorate_state_machine::audit::{AuditAction, AuditResult, Note, Origin};
 use quorate_state_machine::{Caller, Code, GetRoom, NoteAudit, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, envelope, send};
@@ -71,7 +71,7 @@ async fn a_follower_redirects_when_asked_to() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopping_node_writes_only_audit_notes() {
     let cluster = Cluster::start(3).await;
-    cluster.at_version(VERSION_MAX).await;
+    cluster.until_version(VERSION_MAX).await;
     let leader = cluster.leader().await;
     for node in [(leader + 1) % 3, leader].map(|node| &cluster.nodes[node]) {
         node.core.stopping.cancel();
@@ -80,9 +80,9 @@ async fn a_stopping_node_writes_only_audit_notes() {
         let note = Note {
             by: None,
             origin: Origin::read("r-1 1 192.0.2.1"),
-            deed: Deed::SignIn,
+            deed: AuditAction::SignIn,
             about: Vec::new(),
-            end: End::Refused(Code::Unauthenticated),
+            end: AuditResult::Refused(Code::Unauthenticated),
             times: 1,
         };
         let noted = node.write(NoteAudit { notes: vec![note] }.into()).await;

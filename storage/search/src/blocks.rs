@@ -12,8 +12,8 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 const STORED_BYTES: usize = 4096;
-const SUM_BYTES: usize = 4;
-const DATA_BYTES: usize = STORED_BYTES - SUM_BYTES;
+const CHECKSUM_BYTES: usize = 4;
+const DATA_BYTES: usize = STORED_BYTES - CHECKSUM_BYTES;
 const BUFFER_BYTES: usize = 64 << 10;
 
 pub(crate) struct BlockWriter {
@@ -49,7 +49,7 @@ impl BlockWriter {
 
     fn end_block(&mut self) -> io::Result<()> {
         self.file.write_all(&self.block)?;
-        self.file.write_all(&sum(self.number, &self.block))?;
+        self.file.write_all(&checksum(self.number, &self.block))?;
         self.block.clear();
         self.number += 1;
         Ok(())
@@ -69,7 +69,7 @@ impl BlockReader {
         let file = File::open(path)?;
         let stored_bytes = usize::try_from(file.metadata()?.len()).map_err(io::Error::other)?;
         let last = (stored_bytes % STORED_BYTES)
-            .checked_sub(SUM_BYTES)
+            .checked_sub(CHECKSUM_BYTES)
             .ok_or_else(damaged)?;
         let bytes = stored_bytes / STORED_BYTES * DATA_BYTES + last;
         let reader = Self {
@@ -77,13 +77,13 @@ impl BlockReader {
             stored_bytes,
             bytes,
         };
-        reader.read_around(bytes..bytes)?;
+        reader.read_blocks(bytes..bytes)?;
         Ok(reader)
     }
 
     /// Reads and verifies the blocks that contain `range`. Returns the offset of the first block and the data of all of
     /// them.
-    pub(crate) fn read_around(&self, range: Range<usize>) -> io::Result<(usize, Vec<u8>)> {
+    pub(crate) fn read_blocks(&self, range: Range<usize>) -> io::Result<(usize, Vec<u8>)> {
         if range.start > range.end || range.end > self.bytes {
             return Err(damaged());
         }
@@ -94,8 +94,8 @@ impl BlockReader {
         let mut kept = 0;
         for number in first..=last {
             let start = (number - first) * STORED_BYTES;
-            let end = bytes.len().min(start + STORED_BYTES) - SUM_BYTES;
-            if bytes[end..end + SUM_BYTES] != sum(number, &bytes[start..end]) {
+            let end = bytes.len().min(start + STORED_BYTES) - CHECKSUM_BYTES;
+            if bytes[end..end + CHECKSUM_BYTES] != checksum(number, &bytes[start..end]) {
                 return Err(damaged());
             }
             bytes.copy_within(start..end, kept);
@@ -106,7 +106,7 @@ impl BlockReader {
     }
 }
 
-fn sum(number: usize, block: &[u8]) -> [u8; SUM_BYTES] {
+fn checksum(number: usize, block: &[u8]) -> [u8; CHECKSUM_BYTES] {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&(number as u64).to_le_bytes());
     hasher.update(block);

@@ -22,41 +22,41 @@ use crate::blocks::{BlockReader, BlockWriter};
 
 /// The file in which tantivy lists the files that it may delete. tantivy rewrites it for every new file. All files here
 /// belong to tantivy, so the list is not stored but generated from the directory's contents.
-const OWN_FILES: &str = ".managed.json";
+const MANAGED_FILES: &str = ".managed.json";
 /// The extensions of cached files: dictionaries and columns, which every search reads in full.
-const CACHED: [&str; 3] = ["term", "fast", "fieldnorm"];
+const CACHED_EXTENSIONS: [&str; 3] = ["term", "fast", "fieldnorm"];
 /// The size of the cache. Evicted data is read from disk again.
 const CACHE_BYTES_MAX: u64 = 128 << 20;
 /// The estimated number of cache items. It is low so that the cache is not split into shards too small for a column.
 const CACHE_ITEMS: usize = 32;
 /// The largest read whose blocks an open file keeps for the next read. A merge reads sequentially, a few bytes at a
 /// time.
-const SMALL_BYTES: usize = 8 << 10;
+const SMALL_READ_BYTES: usize = 8 << 10;
 
 #[derive(Clone)]
-pub(crate) struct Folder(Arc<Inner>);
+pub(crate) struct IndexDirectory(Arc<Inner>);
 
 struct Inner {
     dir: PathBuf,
     /// Used only to lock, find and delete files.
-    plain: MmapDirectory,
-    cache: Cache<Piece, OwnedBytes, ByLength>,
+    mmap_directory: MmapDirectory,
+    cache: Cache<CacheKey, OwnedBytes, ByLength>,
     is_closed: AtomicBool,
-    was_starved: AtomicBool,
+    ran_out_of_resources: AtomicBool,
 }
 
-type Piece = (PathBuf, Range<usize>);
+type CacheKey = (PathBuf, Range<usize>);
 
 #[derive(Clone)]
 struct ByLength;
 
-impl Weighter<Piece, OwnedBytes> for ByLength {
-    fn weight(&self, _: &Piece, bytes: &OwnedBytes) -> u64 {
-        (bytes.len() + SMALL_BYTES) as u64
+impl Weighter<CacheKey, OwnedBytes> for ByLength {
+    fn weight(&self, _: &CacheKey, bytes: &OwnedBytes) -> u64 {
+        (bytes.len() + SMALL_READ_BYTES) as u64
     }
 }
 
-impl Folder {
+impl IndexDirectory {
     pub(crate) fn open(dir: &Path) -> tantivy::Result<Self> {
         // Do not create its parents, so that a deleted data directory is not created again.
         if !dir.is_dir() {
@@ -64,10 +64,10 @@ impl Folder {
         }
         Ok(Self(Arc::new(Inner {
             dir: dir.to_owned(),
-            plain: MmapDirectory::open(dir)?,
+            mmap_directory: MmapDirectory::open(dir)?,
             cache: Cache::with_weighter(CACHE_ITEMS, CACHE_BYTES_MAX, ByLength),
             is_closed: AtomicBool::new(false),
-            was_starved: AtomicBool::new(false),
+            ran_out_of_resources: AtomicBool::new(false),
         })))
     }
 
@@ -79,11 +79,11 @@ impl Folder {
 
     /// Returns whether an operation failed for lack of disk space, memory or file descriptors. Such a failure does not
     /// mean that the index is damaged.
-    pub(crate) fn was_starved(&self) -> bool {
-        self.0.was_starved.load(Ordering::Relaxed)
+    pub(crate) fn ran_out_of_resources(&self) -> bool {
+        self.0.ran_out_of_resources.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn empty_cache(&self) {
+    pub(crate) fn clear_cache(&self) {
         self.0.cache.clear();
     }
 
@@ -96,21 +96,21 @@ impl Folder {
             .sum()
     }
 
-    fn attempt<T>(&self, work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    fn run_io<T>(&self, work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
         if self.0.is_closed.load(Ordering::Relaxed) {
             return Err(io::Error::other("the index is closed"));
         }
-        work().inspect_err(|error| self.note(error))
+        work().inspect_err(|error| self.record_error(error))
     }
 
-    fn note(&self, error: &io::Error) {
+    fn record_error(&self, error: &io::Error) {
         use Errno::{EDQUOT, EMFILE, ENFILE, ENOMEM, ENOSPC};
         if let Some(ENOSPC | EDQUOT | EMFILE | ENFILE | ENOMEM) = error.raw_os_error().map(Errno::from_raw) {
-            self.0.was_starved.store(true, Ordering::Relaxed);
+            self.0.ran_out_of_resources.store(true, Ordering::Relaxed);
         }
     }
 
-    fn own_files(&self) -> io::Result<Vec<u8>> {
+    fn managed_files(&self) -> io::Result<Vec<u8>> {
         let mut names = Vec::new();
         for file in fs::read_dir(&self.0.dir)? {
             names.extend(
@@ -125,16 +125,16 @@ impl Folder {
     }
 }
 
-impl fmt::Debug for Folder {
+impl fmt::Debug for IndexDirectory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.dir.fmt(f)
     }
 }
 
-impl Directory for Folder {
+impl Directory for IndexDirectory {
     fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
-        let file = self.attempt(|| BlockReader::open(&self.0.dir.join(path)));
-        Ok(Arc::new(Reading {
+        let file = self.run_io(|| BlockReader::open(&self.0.dir.join(path)));
+        Ok(Arc::new(FileReader {
             // Report a missing file as an IO error too. Otherwise tantivy would silently continue without some files.
             file: file.map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()))?,
             folder: self.clone(),
@@ -146,38 +146,38 @@ impl Directory for Folder {
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
         match self.0.is_closed.load(Ordering::Relaxed) {
             true => Ok(()),
-            false => self.0.plain.delete(path),
+            false => self.0.mmap_directory.delete(path),
         }
     }
 
     fn exists(&self, path: &Path) -> Result<bool, OpenReadError> {
-        self.0.plain.exists(path)
+        self.0.mmap_directory.exists(path)
     }
 
     fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
-        let file = self.attempt(|| BlockWriter::create(&self.0.dir.join(path)));
-        Ok(BufWriter::new(Box::new(Writing {
+        let file = self.run_io(|| BlockWriter::create(&self.0.dir.join(path)));
+        Ok(BufWriter::new(Box::new(FileWriter {
             file: file.map_err(|error| OpenWriteError::wrap_io_error(error, path.to_owned()))?,
             folder: self.clone(),
         })))
     }
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
-        let read = self.attempt(|| {
-            if path == Path::new(OWN_FILES) {
-                return self.own_files();
+        let read = self.run_io(|| {
+            if path == Path::new(MANAGED_FILES) {
+                return self.managed_files();
             }
             let file = BlockReader::open(&self.0.dir.join(path))?;
-            Ok(file.read_around(0..file.bytes)?.1)
+            Ok(file.read_blocks(0..file.bytes)?.1)
         });
-        read.map_err(|error| unread(error, path))
+        read.map_err(|error| to_open_read_error(error, path))
     }
 
     fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
-        if path == Path::new(OWN_FILES) {
+        if path == Path::new(MANAGED_FILES) {
             return Ok(());
         }
-        self.attempt(|| {
+        self.run_io(|| {
             let path = self.0.dir.join(path);
             let new = path.with_extension("new");
             let mut file = BlockWriter::create(&new)?;
@@ -192,9 +192,9 @@ impl Directory for Folder {
     }
 
     fn acquire_lock(&self, lock: &Lock) -> Result<DirectoryLock, LockError> {
-        self.0.plain.acquire_lock(lock).inspect_err(|error| {
+        self.0.mmap_directory.acquire_lock(lock).inspect_err(|error| {
             if let LockError::IoError(error) = error {
-                self.note(error);
+                self.record_error(error);
             }
         })
     }
@@ -204,7 +204,7 @@ impl Directory for Folder {
     }
 }
 
-fn unread(error: io::Error, path: &Path) -> OpenReadError {
+fn to_open_read_error(error: io::Error, path: &Path) -> OpenReadError {
     match error.kind() {
         io::ErrorKind::NotFound => OpenReadError::FileDoesNotExist(path.to_owned()),
         _ => OpenReadError::wrap_io_error(error, path.to_owned()),
@@ -212,34 +212,37 @@ fn unread(error: io::Error, path: &Path) -> OpenReadError {
 }
 
 #[derive(Debug)]
-struct Reading {
+struct FileReader {
     file: BlockReader,
-    folder: Folder,
+    folder: IndexDirectory,
     path: PathBuf,
     /// The offset and data of the blocks of the last small read. Locked for the duration of one such read.
     last: Mutex<(usize, OwnedBytes)>,
 }
 
-impl HasLen for Reading {
+impl HasLen for FileReader {
     fn len(&self) -> usize {
         self.file.bytes
     }
 }
 
-impl FileHandle for Reading {
+impl FileHandle for FileReader {
     fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
         let read = || {
-            let blocks = self.folder.attempt(|| self.file.read_around(range.clone()));
+            let blocks = self.folder.run_io(|| self.file.read_blocks(range.clone()));
             blocks.map(|(from, bytes)| (from, OwnedBytes::new(bytes)))
         };
         let cut = |(from, bytes): (usize, OwnedBytes)| bytes.slice(range.start - from..range.end - from);
-        if range.len() <= SMALL_BYTES {
+        if range.len() <= SMALL_READ_BYTES {
             let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
             if range.start < last.0 || range.end > last.0 + last.1.len() {
                 *last = read()?;
             }
             Ok(cut(last.clone()))
-        } else if CACHED.iter().any(|end| self.path.extension() == Some(end.as_ref())) {
+        } else if CACHED_EXTENSIONS
+            .iter()
+            .any(|end| self.path.extension() == Some(end.as_ref()))
+        {
             let piece = (self.path.clone(), range.clone());
             self.folder.0.cache.get_or_insert_with(&piece, || read().map(cut))
         } else {
@@ -248,14 +251,14 @@ impl FileHandle for Reading {
     }
 }
 
-struct Writing {
+struct FileWriter {
     file: BlockWriter,
-    folder: Folder,
+    folder: IndexDirectory,
 }
 
-impl Write for Writing {
+impl Write for FileWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.folder.attempt(|| self.file.append(bytes))?;
+        self.folder.run_io(|| self.file.append(bytes))?;
         Ok(bytes.len())
     }
 
@@ -265,8 +268,8 @@ impl Write for Writing {
     }
 }
 
-impl TerminatingWrite for Writing {
+impl TerminatingWrite for FileWriter {
     fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
-        self.folder.attempt(|| self.file.finish())
+        self.folder.run_io(|| self.file.finish())
     }
 }

@@ -7,46 +7,46 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
-use quorate_state_machine::query::{Standing, standing};
+use quorate_state_machine::query::{StateProgress, progress};
 use quorate_state_machine::version::JOURNAL;
 use quorate_state_machine::{Epoch, Revision};
 
-use crate::folder::Folder;
-use crate::handle::{Failure, Shared, Status, caught};
+use crate::folder::IndexDirectory;
+use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
-use crate::step::{Mark, step};
+use crate::step::{Progress, step};
 use crate::writer::Writer;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The bounds of the pause after a commit, which otherwise lasts four times as long as the step and its commit took.
 /// Searches that arrive during the pause share the next commit.
-const REST_MIN: Duration = Duration::from_millis(50);
-const REST_MAX: Duration = Duration::from_millis(400);
+const COMMIT_PAUSE_MIN: Duration = Duration::from_millis(50);
+const COMMIT_PAUSE_MAX: Duration = Duration::from_millis(400);
 /// How often the index's progress is stored while no message changes. This keeps the stored revision within the
 /// journal, so that a restart does not force a rebuild.
-const MARK_EVERY: Duration = Duration::from_secs(600);
+const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(600);
 /// The free disk space that a step needs before it starts.
-const STEP_BYTES: u64 = 16 << 20;
+const STEP_FREE_BYTES_MIN: u64 = 16 << 20;
 /// The bounds of the backoff after a failure. It doubles each time.
-const PAUSE_MIN: Duration = Duration::from_millis(250);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+const BACKOFF_MIN: Duration = Duration::from_millis(250);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
     let dir = &shared.options.dir;
-    let mut pause = PAUSE_MIN;
+    let mut pause = BACKOFF_MIN;
     loop {
         let (began, mut folder) = (Instant::now(), None);
-        let Err(failure) = caught(|| {
+        let Err(failure) = catch_panic(|| {
             // Wait for the cluster version that has the journal. Before that, the node could be downgraded to a build
             // that ignores the index, which would leave the words of redacted messages on disk.
-            while now(shared)?.version < JOURNAL {
-                let _ = woken.recv_timeout(LOOK_EVERY);
+            while current_status(shared)?.version < JOURNAL {
+                let _ = woken.recv_timeout(POLL_INTERVAL);
             }
-            follow(shared, woken, folder.insert(Folder::open(dir)?).clone())
+            run_indexer(shared, woken, folder.insert(IndexDirectory::open(dir)?).clone())
         });
-        folder.iter().for_each(Folder::close);
-        shared.shown.send_modify(|shown| {
-            (shown.index, shown.is_late) = (None, true);
+        folder.iter().for_each(IndexDirectory::close);
+        shared.published.send_modify(|shown| {
+            (shown.index, shown.is_lagging) = (None, true);
             shown.status = Status {
                 failures: shown.status.failures + 1,
                 ..Status::default()
@@ -55,7 +55,7 @@ pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
         if shared.is_stopped() {
             return;
         }
-        if matches!(failure, Failure::Unusable(_)) && !folder.is_some_and(|folder| folder.was_starved()) {
+        if matches!(failure, IndexError::Unusable(_)) && !folder.is_some_and(|folder| folder.ran_out_of_resources()) {
             tracing::warn!(reason = %failure, "the search index is unusable and will be rebuilt");
             if let Err(error) = fs::remove_dir_all(dir)
                 && dir.exists()
@@ -65,44 +65,50 @@ pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
         } else {
             tracing::warn!(reason = %failure, "the search index is temporarily closed");
         }
-        if began.elapsed() >= PAUSE_MAX {
-            pause = PAUSE_MIN;
+        if began.elapsed() >= BACKOFF_MAX {
+            pause = BACKOFF_MIN;
         }
         std::thread::sleep(pause);
-        pause = PAUSE_MAX.min(pause * 2);
+        pause = BACKOFF_MAX.min(pause * 2);
     }
 }
 
-fn follow(shared: &Shared, woken: &Receiver<()>, folder: Folder) -> Result<std::convert::Infallible, Failure> {
+fn run_indexer(
+    shared: &Shared,
+    woken: &Receiver<()>,
+    folder: IndexDirectory,
+) -> Result<std::convert::Infallible, IndexError> {
     let options = &shared.options;
     let index = Arc::new(Index::open(folder)?);
-    let mut mark: Mark = match index.inner.load_metas()?.payload {
-        Some(mark) => serde_json::from_str(&mark).map_err(|error| Failure::Unusable(error.to_string()))?,
-        None => Mark::empty(&options.owner, &now(shared)?),
+    let mut mark: Progress = match index.inner.load_metas()?.payload {
+        Some(mark) => serde_json::from_str(&mark).map_err(|error| IndexError::Unusable(error.to_string()))?,
+        None => Progress::empty(&options.owner, &current_status(shared)?),
     };
     let mut writer = Writer::new(index.clone())?;
     let (mut current_at, mut stored_at) = (Instant::now(), Instant::now());
     loop {
         if let Some(fault) = index.fault.get() {
-            return Err(Failure::Unusable(fault.clone()));
+            return Err(IndexError::Unusable(fault.clone()));
         }
-        let now = now(shared)?;
-        if !mark.fits(&options.owner, &now) {
-            return Err(Failure::Unusable("it is for another store, epoch or format".to_owned()));
+        let now = current_status(shared)?;
+        if !mark.is_compatible(&options.owner, &now) {
+            return Err(IndexError::Unusable(
+                "it is for another store, epoch or format".to_owned(),
+            ));
         }
         let behind = now.revision.0.saturating_sub(mark.revision);
         let is_pressing = behind >= options.behind_changes_max
             || current_at.elapsed() >= options.behind_max
-            || shared.wanted.load(Ordering::Relaxed) > mark.revision;
+            || shared.wanted_revision.load(Ordering::Relaxed) > mark.revision;
         let is_due = !mark.is_built() || (behind > 0 && is_pressing);
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
-        let steps = is_due && now.revision.0 >= mark.revision && shared.has_room_for(STEP_BYTES);
+        let steps = is_due && now.revision.0 >= mark.revision && shared.has_space_for(STEP_FREE_BYTES_MIN);
         let (began, mut commits) = (Instant::now(), false);
         if steps {
             let was_built = mark.is_built();
             step(shared, &mut writer, &mut mark, now.revision)?;
-            commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= MARK_EVERY);
+            commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
             if commits {
                 writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
                 stored_at = Instant::now();
@@ -115,10 +121,10 @@ fn follow(shared: &Shared, woken: &Receiver<()>, folder: Folder) -> Result<std::
         if is_current {
             current_at = Instant::now();
         }
-        shared.shown.send_modify(|shown| {
+        shared.published.send_modify(|shown| {
             shown.index = Some(index.clone());
             shown.at = (Epoch(mark.epoch), Revision(mark.revision));
-            shown.is_late = !mark.is_built() || (is_due && !steps);
+            shown.is_lagging = !mark.is_built() || (is_due && !steps);
             shown.status = Status {
                 is_built: mark.is_built(),
                 messages: writer.messages(),
@@ -127,17 +133,17 @@ fn follow(shared: &Shared, woken: &Receiver<()>, folder: Folder) -> Result<std::
                 failures: shown.status.failures,
             };
         });
-        writer.tidy(options.scrub_every, |bytes| shared.has_room_for(bytes))?;
-        index.rest_if_unused();
+        writer.maintain(options.scrub_every, |bytes| shared.has_space_for(bytes))?;
+        index.release_if_idle();
         if is_current && commits {
-            std::thread::sleep((began.elapsed() * 4).clamp(REST_MIN, REST_MAX));
+            std::thread::sleep((began.elapsed() * 4).clamp(COMMIT_PAUSE_MIN, COMMIT_PAUSE_MAX));
         } else if is_current || !steps {
             // Check the state again after a wake-up or a time-out alike.
-            let _ = woken.recv_timeout(LOOK_EVERY);
+            let _ = woken.recv_timeout(POLL_INTERVAL);
         }
     }
 }
 
-fn now(shared: &Shared) -> Result<Standing, Failure> {
-    shared.read(|view| standing(view, shared.options.space))
+fn current_status(shared: &Shared) -> Result<StateProgress, IndexError> {
+    shared.read(|view| progress(view, shared.options.space))
 }

@@ -11,22 +11,22 @@ use tantivy::{BitSet, DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
 use crate::index::{COLUMNS, ROOM};
 
 #[derive(Debug, Clone)]
-pub(crate) struct Gone(pub(crate) Vec<GoneOfRoom>);
+pub(crate) struct DeleteQuery(pub(crate) Vec<RoomDeletions>);
 
 #[derive(Debug, Clone)]
-pub(crate) struct GoneOfRoom {
+pub(crate) struct RoomDeletions {
     pub(crate) room: RoomId,
     pub(crate) below: Seq,
     pub(crate) seqs: BTreeSet<Seq>,
 }
 
-impl Query for Gone {
+impl Query for DeleteQuery {
     fn weight(&self, _: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         Ok(Box::new(self.clone()))
     }
 }
 
-impl Weight for Gone {
+impl Weight for DeleteQuery {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
         let [_, seqs, ..] = COLUMNS;
         let (rooms, seqs) = (segment.inverted_index(ROOM)?, segment.fast_fields().u64(seqs)?);

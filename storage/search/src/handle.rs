@@ -15,20 +15,20 @@ use tokio::time::timeout_at;
 
 use crate::follower;
 use crate::index::Index;
-use crate::ranking::{Request, Suggested, rank};
+use crate::ranking::{Request, Suggestions, rank};
 
 /// The maximum number of searches that read the index at once. Others wait, and fail with [`Busy`] after a time-out.
-const AT_WORK_MAX: usize = 2;
+const RUNNING_MAX: usize = 2;
 /// The maximum number of running and waiting searches. Further ones fail with [`Busy`], so that searches cannot use up
 /// the permits that other reads need.
 const ADMITTED_MAX: usize = 256;
 /// The number of queues that callers are spread over. Each runs one search at a time, so one caller cannot starve the
 /// others.
-const LANES: usize = 64;
-const LANE_ADMITTED_MAX: usize = 32;
+const CALLER_QUEUES: usize = 64;
+const CALLER_ADMITTED_MAX: usize = 32;
 /// The time limit for each stage of a search: waiting for the index to catch up, waiting for a permit, and reading the
 /// index.
-const STAGE_MAX: Duration = Duration::from_secs(2);
+const STAGE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The node whose messages are indexed.
 pub trait Source: Send + Sync + 'static {
@@ -85,20 +85,20 @@ pub struct Busy;
 
 /// Keeps the index up to date with its source until dropped. Dropping it releases the source and does not wait for file
 /// IO.
-pub struct Running(Search);
+pub struct SearchIndexer(Search);
 
-impl Running {
+impl SearchIndexer {
     /// Starts the indexing thread. Fails only if the thread cannot be spawned.
     pub fn start(options: Options, source: impl Source) -> io::Result<Self> {
         let (wake, woken) = sync_channel(1);
         let shared = Arc::new(Shared {
             options,
             source: RwLock::new(Some(Box::new(source))),
-            shown: watch::Sender::new(Shown::default()),
-            wanted: AtomicU64::new(0),
+            published: watch::Sender::new(Published::default()),
+            wanted_revision: AtomicU64::new(0),
             wake,
-            all: Queue::new(ADMITTED_MAX, AT_WORK_MAX),
-            lanes: std::array::from_fn(|_| Queue::new(LANE_ADMITTED_MAX, 1)),
+            all: Queue::new(ADMITTED_MAX, RUNNING_MAX),
+            caller_queues: std::array::from_fn(|_| Queue::new(CALLER_ADMITTED_MAX, 1)),
         });
         let running = Self(Search(shared.clone()));
         let thread = thread::Builder::new().name("search-index".to_owned());
@@ -111,11 +111,11 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for SearchIndexer {
     fn drop(&mut self) {
         let shared = &self.0.0;
         *shared.source.write().unwrap_or_else(PoisonError::into_inner) = None;
-        if let Some(index) = &shared.shown.borrow().index {
+        if let Some(index) = &shared.published.borrow().index {
             index.folder.close();
         }
         shared.wake();
@@ -127,36 +127,39 @@ pub struct Search(Arc<Shared>);
 
 impl Search {
     pub fn status(&self) -> Status {
-        self.0.shown.borrow().status
+        self.0.published.borrow().status
     }
 
     /// Lets the index catch up with `position`, then searches it. Returns well before `deadline`, with the results
     /// found by then.
-    pub async fn suggest(&self, request: Request, position: Position, deadline: Instant) -> Result<Suggested, Busy> {
+    pub async fn suggest(&self, request: Request, position: Position, deadline: Instant) -> Result<Suggestions, Busy> {
         let shared = self.0.clone();
-        let (lane, all) = (&self.0.lanes[request.scope.caller.0 as usize % LANES], &self.0.all);
+        let (lane, all) = (
+            &self.0.caller_queues[request.scope.caller.0 as usize % CALLER_QUEUES],
+            &self.0.all,
+        );
         let _admitted = (lane.admit()?, all.admit()?);
-        let stage_end = || Instant::now() + STAGE_MAX.min(deadline.saturating_duration_since(Instant::now()) / 2);
+        let stage_end = || Instant::now() + STAGE_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()) / 2);
 
-        let mut shown = shared.shown.subscribe();
-        if !shown.borrow().reflects(position) {
-            shared.wanted.fetch_max(position.revision.0, Ordering::Relaxed);
+        let mut shown = shared.published.subscribe();
+        if !shown.borrow().has_reached(position) {
+            shared.wanted_revision.fetch_max(position.revision.0, Ordering::Relaxed);
             shared.wake();
-            let caught_up = shown.wait_for(|shown| shown.is_late || shown.reflects(position));
+            let caught_up = shown.wait_for(|shown| shown.is_lagging || shown.has_reached(position));
             drop(timeout_at(stage_end().into(), caught_up).await);
         }
         let until = stage_end();
-        let turn = (lane.turn(until).await?, all.turn(until).await?);
+        let turn = (lane.acquire(until).await?, all.acquire(until).await?);
         let shown = shown.borrow().clone();
-        let is_current = shown.reflects(position);
+        let is_current = shown.has_reached(position);
         let Some(index) = shown.index.filter(|_| shown.at.0 == position.epoch) else {
-            return Ok(Suggested::default());
+            return Ok(Suggestions::default());
         };
 
         let (until, (answer, answered)) = (stage_end(), oneshot::channel());
         let work = move || {
             let _turn = turn;
-            match caught(|| Ok(rank(&index.searcher()?, &request, until)?)) {
+            match catch_panic(|| Ok(rank(&index.searcher()?, &request, until)?)) {
                 Ok(suggested) => drop(answer.send(suggested)),
                 Err(failure) => {
                     index.fault.get_or_init(|| failure.to_string());
@@ -170,11 +173,11 @@ impl Search {
             .map_err(|_| Busy)?;
         let latest = until + deadline.saturating_duration_since(until) / 2;
         Ok(match timeout_at(latest.into(), answered).await {
-            Ok(Ok(Suggested { ranks, complete })) => Suggested {
+            Ok(Ok(Suggestions { ranks, complete })) => Suggestions {
                 ranks,
                 complete: complete && is_current,
             },
-            _ => Suggested::default(),
+            _ => Suggestions::default(),
         })
     }
 }
@@ -185,24 +188,24 @@ pub(crate) struct Shared {
     /// `None` once stopped. Locked during each read of the state, so that no read is in progress when the process
     /// exits.
     source: RwLock<Option<Box<dyn Source>>>,
-    pub(crate) shown: watch::Sender<Shown>,
+    pub(crate) published: watch::Sender<Published>,
     /// The highest revision that a search has waited for.
-    pub(crate) wanted: AtomicU64,
+    pub(crate) wanted_revision: AtomicU64,
     wake: SyncSender<()>,
     all: Queue,
-    lanes: [Queue; LANES],
+    caller_queues: [Queue; CALLER_QUEUES],
 }
 
 struct Queue {
     admitted: Semaphore,
-    at_work: Arc<Semaphore>,
+    running: Arc<Semaphore>,
 }
 
 impl Queue {
     fn new(admitted: usize, at_work: usize) -> Self {
         Self {
             admitted: Semaphore::new(admitted),
-            at_work: Arc::new(Semaphore::new(at_work)),
+            running: Arc::new(Semaphore::new(at_work)),
         }
     }
 
@@ -210,37 +213,37 @@ impl Queue {
         self.admitted.try_acquire().map_err(|_| Busy)
     }
 
-    async fn turn(&self, until: Instant) -> Result<OwnedSemaphorePermit, Busy> {
-        let turn = timeout_at(until.into(), self.at_work.clone().acquire_owned()).await;
+    async fn acquire(&self, until: Instant) -> Result<OwnedSemaphorePermit, Busy> {
+        let turn = timeout_at(until.into(), self.running.clone().acquire_owned()).await;
         turn.ok().and_then(Result::ok).ok_or(Busy)
     }
 }
 
 #[derive(Clone, Default)]
-pub(crate) struct Shown {
+pub(crate) struct Published {
     pub(crate) index: Option<Arc<Index>>,
     pub(crate) at: (Epoch, Revision),
     /// Whether the index is unable to catch up soon. Searches then do not wait for it.
-    pub(crate) is_late: bool,
+    pub(crate) is_lagging: bool,
     pub(crate) status: Status,
 }
 
-impl Shown {
-    fn reflects(&self, position: Position) -> bool {
+impl Published {
+    fn has_reached(&self, position: Position) -> bool {
         self.status.is_built && self.at.0 == position.epoch && self.at.1 >= position.revision
     }
 }
 
 impl Shared {
-    pub(crate) fn read<T>(&self, mut look: impl FnMut(&dyn View) -> Result<T, Fatal>) -> Result<T, Failure> {
-        let mut seen = Err(Failure::Stopped);
+    pub(crate) fn read<T>(&self, mut look: impl FnMut(&dyn View) -> Result<T, Fatal>) -> Result<T, IndexError> {
+        let mut seen = Err(IndexError::Stopped);
         if let Some(source) = &*self.source() {
-            source.read(&mut |view| seen = look(view).map_err(Failure::State));
+            source.read(&mut |view| seen = look(view).map_err(IndexError::State));
         }
         seen
     }
 
-    pub(crate) fn has_room_for(&self, bytes: u64) -> bool {
+    pub(crate) fn has_space_for(&self, bytes: u64) -> bool {
         self.source().as_ref().is_some_and(|source| source.has_room_for(bytes))
     }
 
@@ -259,7 +262,7 @@ impl Shared {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum IndexError {
     #[error("the node is shutting down")]
     Stopped,
     #[error("failed to read the state: {0}")]
@@ -271,7 +274,7 @@ pub(crate) enum Failure {
     Unusable(String),
 }
 
-impl From<tantivy::TantivyError> for Failure {
+impl From<tantivy::TantivyError> for IndexError {
     fn from(error: tantivy::TantivyError) -> Self {
         match error {
             tantivy::TantivyError::SystemError(why) if why.starts_with("Failed to spawn") => Self::NoThread,
@@ -283,6 +286,6 @@ impl From<tantivy::TantivyError> for Failure {
 
 /// Runs `work` and turns a panic into a failure. The index is discarded after a panic, so half-finished changes are
 /// never visible.
-pub(crate) fn caught<T>(work: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
-    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| Err(Failure::Unusable("a thread panicked".to_owned())))
+pub(crate) fn catch_panic<T>(work: impl FnOnce() -> Result<T, IndexError>) -> Result<T, IndexError> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| Err(IndexError::Unusable("a thread panicked".to_owned())))
 }

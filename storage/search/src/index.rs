@@ -7,21 +7,21 @@ use quorate_state_machine::search::Text;
 use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, TextFieldIndexing, TextOptions};
 use tantivy::{IndexSettings, ReloadPolicy, Searcher, TantivyDocument};
 
-use crate::folder::Folder;
-use crate::words::Splitter;
+use crate::folder::IndexDirectory;
+use crate::words::WordTokenizer;
 
 pub(crate) const WORDS: Field = Field::from_field_id(0);
 pub(crate) const ROOM: Field = Field::from_field_id(1);
 /// The numeric fields of a message, which follow the words field. A message's id is not indexed as a term, because a
 /// new term for every message is expensive.
 pub(crate) const COLUMNS: [&str; 4] = ["room", "seq", "sender", "sent_at_ms"];
-const SPLITTER: &str = "words";
+const TOKENIZER: &str = "words";
 /// How long the searcher and the file cache stay in memory after the last search.
-const READER_KEPT: Duration = Duration::from_secs(30);
+const READER_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Index {
     pub(crate) inner: tantivy::Index,
-    pub(crate) folder: Folder,
+    pub(crate) folder: IndexDirectory,
     /// An error that a search found in the index. The indexing thread acts on it.
     pub(crate) fault: OnceLock<String>,
     /// Locked while a searcher is opened, so that a searcher older than the last commit is never cached.
@@ -35,14 +35,14 @@ struct Reader {
 }
 
 impl Index {
-    pub(crate) fn open(folder: Folder) -> tantivy::Result<Self> {
+    pub(crate) fn open(folder: IndexDirectory) -> tantivy::Result<Self> {
         let settings = IndexSettings {
             docstore_compress_dedicated_thread: false,
             ..IndexSettings::default()
         };
         let builder = tantivy::Index::builder().schema(schema()).settings(settings);
         let inner = builder.open_or_create(folder.clone())?;
-        inner.tokenizers().register(SPLITTER, Splitter::default());
+        inner.tokenizers().register(TOKENIZER, WordTokenizer::default());
         let index = Self {
             inner,
             folder,
@@ -70,11 +70,11 @@ impl Index {
         self.reader().searcher = None;
     }
 
-    pub(crate) fn rest_if_unused(&self) {
+    pub(crate) fn release_if_idle(&self) {
         let mut reader = self.reader();
-        if reader.used.is_none_or(|used| used.elapsed() >= READER_KEPT) {
+        if reader.used.is_none_or(|used| used.elapsed() >= READER_IDLE_TIMEOUT) {
             reader.searcher = None;
-            self.folder.empty_cache();
+            self.folder.clear_cache();
         }
     }
 
@@ -97,7 +97,7 @@ impl Index {
 
 fn schema() -> Schema {
     let words = TextFieldIndexing::default()
-        .set_tokenizer(SPLITTER)
+        .set_tokenizer(TOKENIZER)
         .set_index_option(IndexRecordOption::WithFreqsAndPositions);
     let [room, others @ ..] = COLUMNS;
     let mut schema = Schema::builder();

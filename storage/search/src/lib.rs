@@ -19,6 +19,6 @@ mod wanted;
 mod words;
 mod writer;
 
-pub use handle::{Busy, Options, Running, Search, Source, Status};
-pub use ranking::{Order, Rank, Request, Suggested};
-pub use wanted::{Part, Wanted};
+pub use handle::{Busy, Options, Search, SearchIndexer, Source, Status};
+pub use ranking::{Order, Rank, Request, Suggestions};
+pub use wanted::{ExcerptPart, SearchQuery};

@@ -12,17 +12,17 @@ use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
 
 use crate::index::{COLUMNS, WORDS};
-use crate::wanted::Wanted;
+use crate::wanted::SearchQuery;
 
 /// The maximum number of query words that are looked up in the index, as each costs memory and time. Further words are
 /// only checked against the texts of the suggested messages.
 const WORDS_LOOKED_UP_MAX: usize = 32;
 /// The number of matches between two checks of the deadline.
-const CLOCK_EVERY: u32 = 1024;
+const MATCHES_PER_DEADLINE_CHECK: u32 = 1024;
 
 #[derive(Debug, Clone)]
 pub struct Request {
-    pub wanted: Wanted,
+    pub wanted: SearchQuery,
     pub scope: Scope,
     pub sent_at_ms: Range<u64>,
     pub order: Order,
@@ -48,13 +48,13 @@ pub struct Rank {
 }
 
 #[derive(Debug, Default)]
-pub struct Suggested {
+pub struct Suggestions {
     pub ranks: Vec<Rank>,
     /// `false` if the index lacks messages or the search ran out of time.
     pub complete: bool,
 }
 
-pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> tantivy::Result<Suggested> {
+pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> tantivy::Result<Suggestions> {
     let weights = weights(searcher, request)?;
     let (mut best, mut complete) = (BinaryHeap::new(), true);
     // Start with the small segments. They mostly hold new messages, so later segments seldom displace their results.
@@ -62,13 +62,13 @@ pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> ta
         complete = complete && Instant::now() < until && collect(segment, &weights, request, until, &mut best)?;
     }
     let ranks = best.into_sorted_vec().into_iter().map(|Reverse(rank)| rank).collect();
-    Ok(Suggested { ranks, complete })
+    Ok(Suggestions { ranks, complete })
 }
 
 /// Returns one tantivy `Weight` for each phrase of the query.
 fn weights(searcher: &Searcher, request: &Request) -> tantivy::Result<Vec<Box<dyn Weight>>> {
     let scoring = match request.order {
-        Order::Best => EnableScoring::enabled_from_statistics_provider(&UsualChat, searcher),
+        Order::Best => EnableScoring::enabled_from_statistics_provider(&FixedStatistics, searcher),
         Order::Newest => EnableScoring::disabled_from_searcher(searcher),
     };
     let (mut weights, mut left) = (Vec::new(), WORDS_LOOKED_UP_MAX);
@@ -98,14 +98,14 @@ fn collect(
     let phrases = weights.iter().map(|weight| weight.scorer(segment, 1.0));
     let mut phrases = phrases.collect::<tantivy::Result<Vec<_>>>()?;
     phrases.sort_by_key(|phrase| phrase.size_hint());
-    let Some(mut doc) = next_in_all(&mut phrases) else {
+    let Some(mut doc) = next_common_doc(&mut phrases) else {
         return Ok(true);
     };
     let [rooms, seqs, senders, times] = COLUMNS.map(|name| segment.fast_fields().column_first_or_default::<u64>(name));
     let (rooms, seqs, senders, times) = (rooms?, seqs?, senders?, times?);
     let scope = &request.scope;
     while Instant::now() < until {
-        for _ in 0..CLOCK_EVERY {
+        for _ in 0..MATCHES_PER_DEADLINE_CHECK {
             let (room, sent_at_ms) = (RoomId(rooms.get_val(doc)), times.get_val(doc));
             if !segment.is_deleted(doc)
                 && scope.rooms.as_ref().is_none_or(|rooms| rooms.contains(&room))
@@ -121,7 +121,7 @@ fn collect(
                 offer(best, request, Rank { score, sent_at_ms, id });
             }
             phrases[0].advance();
-            match next_in_all(&mut phrases) {
+            match next_common_doc(&mut phrases) {
                 Some(next) => doc = next,
                 None => return Ok(true),
             }
@@ -144,7 +144,7 @@ fn offer(best: &mut BinaryHeap<Reverse<Rank>>, request: &Request, rank: Rank) {
 }
 
 /// Advances the scorers until all are at the same message, and returns that message.
-fn next_in_all(phrases: &mut [Box<dyn Scorer>]) -> Option<DocId> {
+fn next_common_doc(phrases: &mut [Box<dyn Scorer>]) -> Option<DocId> {
     loop {
         let furthest = phrases.iter().map(|phrase| phrase.doc()).max();
         let furthest = furthest.filter(|doc| *doc != TERMINATED)?;
@@ -157,9 +157,9 @@ fn next_in_all(phrases: &mut [Box<dyn Scorer>]) -> Option<DocId> {
 
 /// Fixed statistics for BM25: every message has 12 words, and all words are equally rare. Real statistics would change
 /// the ranks between two pages, and would reveal how often a word occurs in rooms that the caller may not read.
-struct UsualChat;
+struct FixedStatistics;
 
-impl Bm25StatisticsProvider for UsualChat {
+impl Bm25StatisticsProvider for FixedStatistics {
     fn total_num_tokens(&self, _: Field) -> tantivy::Result<u64> {
         Ok(1200)
     }

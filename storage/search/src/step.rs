@@ -6,13 +6,13 @@
 
 use std::ops::Range;
 
-use quorate_state_machine::query::Standing;
-use quorate_state_machine::search::{MessageId, Stale, first_kept, texts};
+use quorate_state_machine::query::StateProgress;
+use quorate_state_machine::search::{MessageId, TextChanges, first_kept, texts};
 use quorate_state_machine::{Revision, RoomId, Seq};
 use serde::{Deserialize, Serialize};
 
-use crate::gone::{Gone, GoneOfRoom};
-use crate::handle::{Failure, Shared};
+use crate::gone::{DeleteQuery, RoomDeletions};
+use crate::handle::{IndexError, Shared};
 use crate::index::Batch;
 use crate::writer::Writer;
 
@@ -20,13 +20,13 @@ use crate::writer::Writer;
 /// change.
 const FORMAT: u32 = 1;
 /// The number of messages read from one view (at most 16 MiB). The node's shutdown waits for one such read.
-const READ_AT_ONCE: u64 = 256;
+const READ_BATCH_MESSAGES: u64 = 256;
 const END: MessageId = (RoomId(u64::MAX), Seq(u64::MAX));
 
 /// The progress of the index, stored with each commit. The index contains the messages up to `revision` whose ids are
 /// below `unread`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Mark {
+pub(crate) struct Progress {
     format: u32,
     owner: String,
     pub(crate) epoch: u32,
@@ -35,8 +35,8 @@ pub(crate) struct Mark {
     unread: Option<(u64, u64)>,
 }
 
-impl Mark {
-    pub(crate) fn empty(owner: &str, now: &Standing) -> Self {
+impl Progress {
+    pub(crate) fn empty(owner: &str, now: &StateProgress) -> Self {
         Self {
             format: FORMAT,
             owner: owner.to_owned(),
@@ -48,7 +48,7 @@ impl Mark {
 
     /// Returns whether the index has this format, store and epoch. The revision is not compared: after a crash the
     /// index may be ahead of the state, which then applies the same entries again.
-    pub(crate) fn fits(&self, owner: &str, now: &Standing) -> bool {
+    pub(crate) fn is_compatible(&self, owner: &str, now: &StateProgress) -> bool {
         (self.format, self.owner.as_str(), self.epoch) == (FORMAT, owner, now.epoch.0)
     }
 
@@ -58,15 +58,22 @@ impl Mark {
 }
 
 /// Indexes the next changes and advances `mark`. The caller commits.
-pub(crate) fn step(shared: &Shared, writer: &mut Writer, mark: &mut Mark, towards: Revision) -> Result<(), Failure> {
+pub(crate) fn step(
+    shared: &Shared,
+    writer: &mut Writer,
+    mark: &mut Progress,
+    towards: Revision,
+) -> Result<(), IndexError> {
     let (space, count_max) = (shared.options.space, shared.options.step_messages);
-    let mut stale = Stale {
+    let mut stale = TextChanges {
         through: Revision(mark.revision),
-        ..Stale::default()
+        ..TextChanges::default()
     };
     while stale.through < towards && stale.count < count_max {
         if !shared.read(|view| stale.read_on(view, space, count_max))? {
-            return Err(Failure::Unusable("it is older than the start of the journal".to_owned()));
+            return Err(IndexError::Unusable(
+                "it is older than the start of the journal".to_owned(),
+            ));
         }
     }
 
@@ -78,10 +85,10 @@ pub(crate) fn step(shared: &Shared, writer: &mut Writer, mark: &mut Mark, toward
         };
         if below > Seq(1) || !stale.rewritten.is_empty() {
             let seqs = stale.rewritten.clone();
-            gone.push(GoneOfRoom { room, below, seqs });
+            gone.push(RoomDeletions { room, below, seqs });
         }
     }
-    writer.remove(Gone(gone))?;
+    writer.remove(DeleteQuery(gone))?;
 
     let unread = mark.unread.map_or(END, |(room, seq)| (RoomId(room), Seq(seq)));
     let mut copier = Copier {
@@ -111,10 +118,10 @@ struct Copier<'a> {
 
 impl Copier<'_> {
     /// Adds up to `left` messages of `range` to the index. Returns the id to continue at, if the range may have more.
-    fn copy(&mut self, mut range: Range<MessageId>, mut left: u64) -> Result<Option<MessageId>, Failure> {
+    fn copy(&mut self, mut range: Range<MessageId>, mut left: u64) -> Result<Option<MessageId>, IndexError> {
         let (shared, through) = (self.shared, self.through);
         while left > 0 {
-            let limit = left.min(READ_AT_ONCE);
+            let limit = left.min(READ_BATCH_MESSAGES);
             left -= limit;
             let next = shared.read(|view| {
                 texts(view, shared.options.space, range.clone(), limit as usize, &mut |text| {
@@ -123,7 +130,7 @@ impl Copier<'_> {
                     }
                 })
             })?;
-            if self.batch.documents.len() as u64 >= READ_AT_ONCE {
+            if self.batch.documents.len() as u64 >= READ_BATCH_MESSAGES {
                 self.writer.add(std::mem::take(&mut self.batch))?;
             }
             let Some(next) = next else { return Ok(None) };

@@ -8,7 +8,7 @@ use crate::words::words;
 
 const QUOTES: [char; 9] = ['"', '“', '”', '„', '«', '»', '「', '」', '\u{ff02}'];
 /// Characters that count as spaces outside quotes. HTML forms encode a space as `+`.
-const BLANKS: [char; 4] = ['+', ',', '\u{ff0c}', '、'];
+const SEPARATORS: [char; 4] = ['+', ',', '\u{ff0c}', '、'];
 const EXCERPT_CHARS: usize = 200;
 /// The number of characters before the first match that the excerpt of a long text shows.
 const LEAD_CHARS: usize = 40;
@@ -19,24 +19,24 @@ pub(crate) type Phrase = Vec<(usize, String)>;
 /// A parsed query. A message matches if it contains all phrases. A phrase is the text in quotes or between spaces:
 /// `tea`, `apt-get`, `北京`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct SearchQuery {
     pub(crate) phrases: Vec<Phrase>,
 }
 
 /// A piece of an excerpt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Part {
+pub struct ExcerptPart {
     pub text: String,
     pub is_match: bool,
 }
 
-impl Wanted {
+impl SearchQuery {
     /// Parses `query`. An unclosed quote extends to the end of the query.
     pub fn parse(query: &str) -> Self {
         let mut phrases = Vec::new();
         for (number, stretch) in query.split(QUOTES).enumerate() {
             let is_quoted = number % 2 == 1;
-            for piece in stretch.split(|c: char| !is_quoted && (c.is_whitespace() || BLANKS.contains(&c))) {
+            for piece in stretch.split(|c: char| !is_quoted && (c.is_whitespace() || SEPARATORS.contains(&c))) {
                 let phrase: Phrase = words(piece)
                     .into_iter()
                     .map(|word| (word.position, word.text))
@@ -51,14 +51,14 @@ impl Wanted {
 
     /// Returns the part of `text` around the first match, with `…` where it was cut. `None` if `text` lacks one of the
     /// phrases.
-    pub fn excerpt(&self, text: &str) -> Option<Vec<Part>> {
+    pub fn excerpt(&self, text: &str) -> Option<Vec<ExcerptPart>> {
         let matches = self.matches(text)?;
-        let shown = around(text, matches.first()?.start);
-        let mut parts: Vec<Part> = Vec::new();
+        let shown = excerpt_range(text, matches.first()?.start);
+        let mut parts: Vec<ExcerptPart> = Vec::new();
         let mut add = |text: &str, is_match| match parts.last_mut() {
             _ if text.is_empty() => {}
             Some(last) if last.is_match == is_match => last.text.push_str(text),
-            _ => parts.push(Part {
+            _ => parts.push(ExcerptPart {
                 text: text.to_owned(),
                 is_match,
             }),
@@ -101,7 +101,7 @@ fn is_phrase(run: &[Token], phrase: &Phrase) -> bool {
     pairs.all(|(word, (distance, wanted))| word.text == *wanted && word.position == run[0].position + distance)
 }
 
-fn around(text: &str, first: usize) -> Range<usize> {
+fn excerpt_range(text: &str, first: usize) -> Range<usize> {
     let back = |from: usize, chars: usize| text[..from].char_indices().nth_back(chars - 1).map_or(0, |(at, _)| at);
     let start = back(first, LEAD_CHARS).min(back(text.len(), EXCERPT_CHARS));
     let end = text[start..].char_indices().nth(EXCERPT_CHARS);

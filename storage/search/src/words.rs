@@ -11,9 +11,9 @@ use unicode_normalization::char::{decompose_compatible, is_combining_mark};
 const WORD_BYTES_MAX: usize = 128;
 
 #[derive(Clone, Default)]
-pub(crate) struct Splitter(Token);
+pub(crate) struct WordTokenizer(Token);
 
-impl Tokenizer for Splitter {
+impl Tokenizer for WordTokenizer {
     type TokenStream<'a> = Words<'a>;
 
     fn token_stream<'a>(&'a mut self, text: &'a str) -> Words<'a> {
@@ -21,14 +21,14 @@ impl Tokenizer for Splitter {
         Words {
             text,
             token: &mut self.0,
-            last: Class::Between,
+            last: Class::Separator,
         }
     }
 }
 
 pub(crate) fn words(text: &str) -> Vec<Token> {
     let mut all = Vec::new();
-    Splitter::default()
+    WordTokenizer::default()
         .token_stream(text)
         .process(&mut |word| all.push(word.clone()));
     all
@@ -115,14 +115,14 @@ enum Class {
     Single,
     /// Belongs to the character before it.
     Mark,
-    Between,
+    Separator,
 }
 
 #[inline]
 fn class_of(c: char) -> Class {
     match c {
         'a'..='z' | 'A'..='Z' | '0'..='9' => Class::Letter,
-        '\0'..='\x7f' => Class::Between,
+        '\0'..='\x7f' => Class::Separator,
         _ => class_beyond_ascii(c),
     }
 }
@@ -134,7 +134,7 @@ fn class_beyond_ascii(c: char) -> Class {
         _ if is_ignored(c) || is_combining_mark(c) => Class::Mark,
         // Emoji.
         0x2600..=0x27bf | 0x2b00..=0x2bff | 0x1f000..=0x1faff => Class::Single,
-        _ if !c.is_alphanumeric() => Class::Between,
+        _ if !c.is_alphanumeric() => Class::Separator,
         // Thai and Lao, Burmese, Khmer.
         0x0e00..=0x0eff | 0x1000..=0x109f | 0x1780..=0x17ff => Class::Single,
         // Chinese, Japanese and Korean.
@@ -194,13 +194,13 @@ mod tests {
     /// If the two code paths differed, a search could miss words in an existing index, or words next to an accented
     /// character.
     #[test]
-    fn the_way_for_ascii_gives_the_same_words() {
+    fn the_ascii_fast_path_gives_the_same_words() {
         let long = "Z".repeat(WORD_BYTES_MAX + 1);
         let pieces = ["", "a", "B7", " ", ", ", "é", "\u{301}", "北", "—", &long];
         for number in 0..pieces.len().pow(4) {
             let piece = |place: u32| pieces[number / pieces.len().pow(place) % pieces.len()];
             let text: String = (0..4).map(piece).collect();
-            let (mut splitter, mut expected) = (Splitter::default(), Vec::new());
+            let (mut splitter, mut expected) = (WordTokenizer::default(), Vec::new());
             let mut stream = splitter.token_stream(&text);
             while stream.advance_in_any_script() {
                 expected.push(stream.token().clone());

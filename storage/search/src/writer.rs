@@ -10,7 +10,7 @@ use tantivy::index::{SegmentId, SegmentMeta};
 use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, MergePolicy, NoMergePolicy, UserOperation};
 use tantivy::{FutureResult, IndexWriter};
 
-use crate::gone::Gone;
+use crate::gone::DeleteQuery;
 use crate::index::{Batch, Index};
 
 /// The memory use at which a segment is written to disk.
@@ -18,7 +18,7 @@ const SEGMENT_MEMORY_BYTES: usize = 24 << 20;
 /// The amount of queued text after which indexing waits until tantivy has processed all of it. tantivy's own queue has
 /// no limit in bytes.
 const QUEUED_BYTES_MAX: usize = 16 << 20;
-const WRITER_KEPT: Duration = Duration::from_secs(2);
+const WRITER_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Segments with more messages are not merged with others, so the largest segments have about 8 times this many. The
 /// limit exists because a redaction rewrites its whole segment, and because a search may overrun its deadline by the
 /// time that one segment takes.
@@ -45,7 +45,7 @@ pub(crate) struct Writer {
 }
 
 struct Merge {
-    of: Vec<SegmentId>,
+    segments: Vec<SegmentId>,
     is_small: bool,
     done: FutureResult<Option<SegmentMeta>>,
 }
@@ -71,7 +71,7 @@ impl Writer {
     }
 
     /// Deletes the messages in `gone`. Messages that are added afterwards are not affected.
-    pub(crate) fn remove(&mut self, gone: Gone) -> tantivy::Result<()> {
+    pub(crate) fn remove(&mut self, gone: DeleteQuery) -> tantivy::Result<()> {
         if !gone.0.is_empty() {
             self.has_changes = true;
             self.open()?.delete_query(Box::new(gone))?;
@@ -99,20 +99,24 @@ impl Writer {
         commit.set_payload(mark);
         commit.commit()?;
         (self.has_changes, self.queued_bytes) = (false, 0);
-        self.look()
+        self.reload_segments()
     }
 
     /// Collects finished merges, starts new ones, and closes the writer if it is idle. Call this between commits.
-    pub(crate) fn tidy(&mut self, scrub_every: Duration, has_room_for: impl Fn(u64) -> bool) -> tantivy::Result<()> {
+    pub(crate) fn maintain(
+        &mut self,
+        scrub_every: Duration,
+        has_room_for: impl Fn(u64) -> bool,
+    ) -> tantivy::Result<()> {
         for mut merge in std::mem::take(&mut self.merges) {
             match Pin::new(&mut merge.done).poll(&mut Context::from_waker(Waker::noop())) {
                 Poll::Pending => self.merges.push(merge),
                 Poll::Ready(merged) => {
-                    self.look()?;
+                    self.reload_segments()?;
                     // tantivy drops a segment whose last message is deleted, even during a merge. That merge then
                     // fails, which is harmless.
                     let is_there = |id: &SegmentId| self.segments.iter().any(|segment| segment.id() == *id);
-                    if merge.of.iter().all(is_there) {
+                    if merge.segments.iter().all(is_there) {
                         merged?;
                     }
                 }
@@ -124,7 +128,7 @@ impl Writer {
             self.scrubbed = Some(Instant::now());
         }
         let stored: u64 = self.segments.iter().map(|segment| u64::from(segment.max_doc())).sum();
-        for of in self.worth_merging() {
+        for of in self.merge_candidates() {
             let parts = self.segments.iter().filter(|segment| of.contains(&segment.id()));
             let messages: u64 = parts.map(|segment| u64::from(segment.num_docs())).sum();
             let is_small = messages <= SMALL_MERGE_MESSAGES;
@@ -134,17 +138,21 @@ impl Writer {
                 && has_room_for(self.disk_bytes.div_ceil(stored.max(1)) * messages)
             {
                 let done = self.open()?.merge(&of);
-                self.merges.push(Merge { of, is_small, done });
+                self.merges.push(Merge {
+                    segments: of,
+                    is_small,
+                    done,
+                });
             }
         }
-        if self.merges.is_empty() && self.used.elapsed() >= WRITER_KEPT && self.open.take().is_some() {
+        if self.merges.is_empty() && self.used.elapsed() >= WRITER_IDLE_TIMEOUT && self.open.take().is_some() {
             self.index.remove_unused()?;
             self.disk_bytes = self.index.folder.bytes();
         }
         Ok(())
     }
 
-    fn worth_merging(&self) -> Vec<Vec<SegmentId>> {
+    fn merge_candidates(&self) -> Vec<Vec<SegmentId>> {
         let mut idle = self.segments.clone();
         idle.retain(|segment| !self.is_merging(segment.id()));
         let mut policy = LogMergePolicy::default();
@@ -161,10 +169,10 @@ impl Writer {
     }
 
     fn is_merging(&self, id: SegmentId) -> bool {
-        self.merges.iter().any(|merge| merge.of.contains(&id))
+        self.merges.iter().any(|merge| merge.segments.contains(&id))
     }
 
-    fn look(&mut self) -> tantivy::Result<()> {
+    fn reload_segments(&mut self) -> tantivy::Result<()> {
         self.index.drop_searcher();
         self.segments = self.index.inner.searchable_segment_metas()?;
         self.disk_bytes = self.index.folder.bytes();

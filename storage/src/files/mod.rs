@@ -29,10 +29,10 @@ use crate::small_file;
 /// The size of a block, the unit that is verified, read and sent to other nodes. Part of the stored format.
 pub const BLOCK_BYTES: u64 = 256 << 10;
 const SUM_BYTES: u64 = 4;
-const WHOLE: &str = "file";
+const INTACT_EXTENSION: &str = "file";
 const DAMAGED: &str = "damaged";
 /// The maximum number of contents tracked for deletion. Further ones are picked up after these have been deleted.
-const UNNAMED_MAX: usize = 100_000;
+const UNREFERENCED_MAX: usize = 100_000;
 
 /// Returns the number of blocks in `content`.
 pub fn blocks(content: Content) -> u64 {
@@ -45,7 +45,7 @@ pub struct FileDir {
     dir: Arc<Path>,
     /// The contents that the state does not refer to, each with the time when that was first seen. Locked during a
     /// deletion, so that the content cannot be confirmed as stored at the same time.
-    unnamed: Arc<Mutex<BTreeMap<Digest, Instant>>>,
+    unreferenced: Arc<Mutex<BTreeMap<Digest, Instant>>>,
 }
 
 impl FileDir {
@@ -60,7 +60,7 @@ impl FileDir {
     pub fn at_rest(dir: &Path) -> Self {
         Self {
             dir: dir.into(),
-            unnamed: Arc::default(),
+            unreferenced: Arc::default(),
         }
     }
 
@@ -71,7 +71,7 @@ impl FileDir {
     /// Returns whether the content is stored at its full length and is not known to be damaged.
     pub fn has(&self, content: Content) -> bool {
         let length = content.bytes + blocks(content) * SUM_BYTES;
-        fs::metadata(self.path(content.digest, WHOLE)).is_ok_and(|file| file.len() == length)
+        fs::metadata(self.path(content.digest, INTACT_EXTENSION)).is_ok_and(|file| file.len() == length)
     }
 
     /// Returns whether the content is stored, intact and durable. Reads all of it, and cancels its pending deletion.
@@ -96,10 +96,13 @@ impl FileDir {
         if block >= blocks(content) {
             return Err(io::Error::new(ErrorKind::InvalidInput, "there is no such block"));
         }
-        let (whole, damaged) = (self.path(content.digest, WHOLE), self.path(content.digest, DAMAGED));
+        let (whole, damaged) = (
+            self.path(content.digest, INTACT_EXTENSION),
+            self.path(content.digest, DAMAGED),
+        );
         let read = |path| read_checked(&File::open(path)?, content, block);
         match read(&whole) {
-            Err(error) if is_passing(&error) => Err(error),
+            Err(error) if is_transient(&error) => Err(error),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(read(&damaged).ok()),
             Ok(bytes) => Ok(Some(bytes)),
             Err(error) => {
@@ -116,8 +119,11 @@ impl FileDir {
         if !from.has(content) {
             return Ok(false);
         }
-        let (source, own) = (from.path(content.digest, WHOLE), self.path(content.digest, WHOLE));
-        fs::create_dir_all(self.shelf(content.digest.0[0]))?;
+        let (source, own) = (
+            from.path(content.digest, INTACT_EXTENSION),
+            self.path(content.digest, INTACT_EXTENSION),
+        );
+        fs::create_dir_all(self.shard_dir(content.digest.0[0]))?;
         // An existing file may be a hard link to the source. Copying onto it would truncate the source.
         if_found(fs::remove_file(&own))?;
         if fs::hard_link(&source, &own).is_err() {
@@ -131,7 +137,10 @@ impl FileDir {
     /// disk.
     pub fn list(&self, first_byte: u8) -> io::Result<(BTreeSet<Digest>, u64)> {
         let (mut digests, mut bytes) = (BTreeSet::new(), 0);
-        for entry in if_found(fs::read_dir(self.shelf(first_byte)))?.into_iter().flatten() {
+        for entry in if_found(fs::read_dir(self.shard_dir(first_byte)))?
+            .into_iter()
+            .flatten()
+        {
             let entry = entry?;
             let path = entry.path();
             digests.extend(path.file_stem().and_then(|stem| stem.to_str()?.parse::<Digest>().ok()));
@@ -143,15 +152,15 @@ impl FileDir {
     /// Records that the state does not refer to a content. Deletes the content if `is_due` returns `true` for the time
     /// when this was first recorded. An upload of the same bytes resets that time.
     pub fn sweep(&self, digest: Digest, now: Instant, is_due: impl Fn(Instant) -> bool) -> io::Result<()> {
-        let mut unnamed = self.unnamed();
+        let mut unnamed = self.unreferenced();
         match unnamed.get(&digest) {
             Some(since) if is_due(*since) => {
-                for ending in [WHOLE, DAMAGED] {
+                for ending in [INTACT_EXTENSION, DAMAGED] {
                     if_found(fs::remove_file(self.path(digest, ending)))?;
                 }
                 unnamed.remove(&digest);
             }
-            None if unnamed.len() < UNNAMED_MAX => {
+            None if unnamed.len() < UNREFERENCED_MAX => {
                 unnamed.insert(digest, now);
             }
             _ => {}
@@ -161,14 +170,14 @@ impl FileDir {
 
     /// Cancels the pending deletion of a content.
     pub fn spare(&self, digest: Digest) {
-        self.unnamed().remove(&digest);
+        self.unreferenced().remove(&digest);
     }
 
     /// Renames a synced file to its final name, replacing any earlier copy.
     fn install(&self, from: &Path, digest: Digest) -> io::Result<()> {
         self.spare(digest);
-        fs::create_dir_all(self.shelf(digest.0[0]))?;
-        fs::rename(from, self.path(digest, WHOLE))?;
+        fs::create_dir_all(self.shard_dir(digest.0[0]))?;
+        fs::rename(from, self.path(digest, INTACT_EXTENSION))?;
         if_found(fs::remove_file(self.path(digest, DAMAGED)))?;
         self.sync_name(digest)
     }
@@ -176,25 +185,25 @@ impl FileDir {
     /// Makes the file's name durable. Also syncs the two directories above, because the subdirectory and the root may
     /// be new.
     fn sync_name(&self, digest: Digest) -> io::Result<()> {
-        [self.shelf(digest.0[0]), self.dir.to_path_buf(), self.dir.join("..")]
+        [self.shard_dir(digest.0[0]), self.dir.to_path_buf(), self.dir.join("..")]
             .iter()
             .try_for_each(|dir| small_file::sync_dir(dir))
     }
 
-    fn unnamed(&self) -> MutexGuard<'_, BTreeMap<Digest, Instant>> {
-        self.unnamed.lock().expect("no panic while the lock is held")
+    fn unreferenced(&self) -> MutexGuard<'_, BTreeMap<Digest, Instant>> {
+        self.unreferenced.lock().expect("no panic while the lock is held")
     }
 
     fn incoming(&self) -> PathBuf {
         self.dir.join("incoming")
     }
 
-    fn shelf(&self, first_byte: u8) -> PathBuf {
+    fn shard_dir(&self, first_byte: u8) -> PathBuf {
         self.dir.join(format!("{first_byte:02x}"))
     }
 
     fn path(&self, digest: Digest, ending: &str) -> PathBuf {
-        self.shelf(digest.0[0]).join(format!("{digest}.{ending}"))
+        self.shard_dir(digest.0[0]).join(format!("{digest}.{ending}"))
     }
 }
 
@@ -204,7 +213,7 @@ fn read_checked(file: &File, content: Content, block: u64) -> io::Result<Vec<u8>
     let mut stored = [0; SUM_BYTES as usize];
     file.read_exact_at(&mut bytes, begin)?;
     file.read_exact_at(&mut stored, content.bytes + block * SUM_BYTES)?;
-    match stored == stored_sum(crc32c::crc32c(&bytes), content.digest) {
+    match stored == stored_checksum(crc32c::crc32c(&bytes), content.digest) {
         true => Ok(bytes),
         false => Err(io::Error::new(ErrorKind::InvalidData, "its checksum is wrong")),
     }
@@ -212,12 +221,12 @@ fn read_checked(file: &File, content: Content, block: u64) -> io::Result<Vec<u8>
 
 /// Returns the checksum to store for a block. It includes the digest, so that an intact file under the wrong name
 /// counts as damaged.
-fn stored_sum(of_block: u32, digest: Digest) -> [u8; SUM_BYTES as usize] {
+fn stored_checksum(of_block: u32, digest: Digest) -> [u8; SUM_BYTES as usize] {
     crc32c::crc32c_append(of_block, &digest.0).to_be_bytes()
 }
 
 /// Returns whether the process ran out of file descriptors or memory. The file itself may be intact.
-fn is_passing(error: &io::Error) -> bool {
+fn is_transient(error: &io::Error) -> bool {
     let errno = error.raw_os_error().map(Errno::from_raw);
     matches!(errno, Some(Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM))
 }

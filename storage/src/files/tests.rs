@@ -39,7 +39,9 @@ fn contents_of_any_length_come_back() {
 fn a_damaged_block_is_withheld_and_the_others_stay_readable() {
     let (_temporary, dir) = folder();
     let content = put(&dir, &bytes(2 * BLOCK));
-    let file = File::options().write(true).open(dir.path(content.digest, WHOLE));
+    let file = File::options()
+        .write(true)
+        .open(dir.path(content.digest, INTACT_EXTENSION));
     file.unwrap().write_all_at(&[255], BLOCK_BYTES + 7).unwrap();
     assert!(!dir.hold(content).unwrap());
     assert!(!dir.has(content));
@@ -55,7 +57,11 @@ fn a_damaged_block_is_withheld_and_the_others_stay_readable() {
 fn a_file_under_the_name_of_another_is_damaged() {
     let (_temporary, dir) = folder();
     let (one, other) = (put(&dir, b"one"), put(&dir, b"two"));
-    fs::copy(dir.path(other.digest, WHOLE), dir.path(one.digest, WHOLE)).unwrap();
+    fs::copy(
+        dir.path(other.digest, INTACT_EXTENSION),
+        dir.path(one.digest, INTACT_EXTENSION),
+    )
+    .unwrap();
     assert_eq!(dir.read(one, 0).unwrap(), None);
 }
 
@@ -69,7 +75,7 @@ fn unfinished_contents_leave_nothing() {
 }
 
 #[test]
-fn an_upload_of_the_same_bytes_calls_a_removal_off() {
+fn an_upload_of_the_same_bytes_cancels_a_deletion() {
     let (_temporary, dir) = folder();
     let all = [&b"forgotten"[..], b"sent here again", b"sent elsewhere again"].map(|bytes| put(&dir, bytes));
     let begin = Instant::now();

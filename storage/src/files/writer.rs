@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use quorate_state_machine::contents::{Content, Digest};
 use sha2::{Digest as _, Sha256};
 
-use super::{BLOCK_BYTES, FileDir, stored_sum};
-use crate::aside;
+use super::{BLOCK_BYTES, FileDir, stored_checksum};
+use crate::block_in_place;
 
 /// The amount of data after which the file is synced. It is small because a sync of the Raft log may have to wait for
 /// the unsynced data of other files.
@@ -74,7 +74,7 @@ impl ContentWriter {
     /// Stores the content under its digest, and returns once it is durable.
     pub fn finish(mut self) -> io::Result<Content> {
         let content = self.content();
-        let sums = self.sums.iter().flat_map(|sum| stored_sum(*sum, content.digest));
+        let sums = self.sums.iter().flat_map(|sum| stored_checksum(*sum, content.digest));
         self.file.write_all(&sums.collect::<Vec<u8>>())?;
         self.file.sync_all()?;
         self.dir.install(&self.path, content.digest)?;
@@ -86,6 +86,6 @@ impl Drop for ContentWriter {
     fn drop(&mut self) {
         // A finished file has been renamed, so this does not delete it. If the deletion fails, the next start cleans
         // up.
-        let _ = aside(|| fs::remove_file(&self.path));
+        let _ = block_in_place(|| fs::remove_file(&self.path));
     }
 }

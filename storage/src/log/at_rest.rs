@@ -18,7 +18,7 @@ use crate::error::OpenError;
 const READ_BYTES_MAX: usize = 64 << 10;
 
 /// The contents of a log that no process has open.
-pub struct LogAtRest {
+pub struct OfflineLog {
     /// The state of the readable part of the log.
     pub state: LogState,
     /// The last entry, if there is one that was not purged.
@@ -30,7 +30,7 @@ pub struct LogAtRest {
     files: Option<Files>,
 }
 
-impl std::fmt::Debug for LogAtRest {
+impl std::fmt::Debug for OfflineLog {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("LogAtRest")
             .field("state", &self.state)
@@ -40,7 +40,7 @@ impl std::fmt::Debug for LogAtRest {
     }
 }
 
-impl LogAtRest {
+impl OfflineLog {
     /// Returns the entries from index `from` on. Stops before `bytes_max` would be exceeded, but returns at least one
     /// entry if there is any.
     pub fn read(&self, from: u64, bytes_max: usize) -> io::Result<Vec<Record>> {
@@ -56,7 +56,7 @@ impl LogAtRest {
 /// again with the entries that replaced them.
 ///
 /// A format 1 log is opened as it is at node startup. Any other log is only read.
-pub fn look_at_log(dir: &Path, needed: u64, show: &mut dyn FnMut(&Record)) -> Result<LogAtRest, OpenError> {
+pub fn inspect_log(dir: &Path, needed: u64, show: &mut dyn FnMut(&Record)) -> Result<OfflineLog, OpenError> {
     let options = LogOptions {
         cache_bytes_max: 0,
         ..LogOptions::default()
@@ -66,7 +66,7 @@ pub fn look_at_log(dir: &Path, needed: u64, show: &mut dyn FnMut(&Record)) -> Re
     } else if dir.join(CURRENT).exists() {
         in_rocksdb(dir, &options, needed, show)?
     } else {
-        LogAtRest {
+        OfflineLog {
             state: LogState::default(),
             last: None,
             lost: Some("there is no log".to_owned()),
@@ -77,7 +77,7 @@ pub fn look_at_log(dir: &Path, needed: u64, show: &mut dyn FnMut(&Record)) -> Re
     let last = log.state.last.filter(|last| log.entries.contains(&last.index));
     log.last = last.and_then(|last| log.read(last.index, 0).ok()?.pop());
     if log.lost.is_none() {
-        log.lost = below_mark(dir, &log.state);
+        log.lost = loss_against_mark(dir, &log.state);
     }
     Ok(log)
 }
@@ -87,17 +87,17 @@ fn in_segments(
     options: &LogOptions,
     needed: u64,
     show: &mut dyn FnMut(&Record),
-) -> Result<LogAtRest, OpenError> {
-    let log = match segments::replay_showing(dir, options, show) {
-        Ok(log) if log.beyond.is_none() => log,
-        damaged => match segments::replay_behind(dir, options, needed, show) {
+) -> Result<OfflineLog, OpenError> {
+    let log = match segments::replay_with(dir, options, show) {
+        Ok(log) if log.unreachable_segments.is_none() => log,
+        damaged => match segments::replay_damaged(dir, options, needed, show) {
             Some(log) => log,
             None => damaged?,
         },
     };
-    let lost = log.beyond.clone();
-    let (segments, recovered) = Segments::at_rest(dir, log);
-    Ok(LogAtRest {
+    let lost = log.unreachable_segments.clone();
+    let (segments, recovered) = Segments::read_only(dir, log);
+    Ok(OfflineLog {
         state: recovered.state,
         last: None,
         lost,
@@ -111,10 +111,10 @@ fn in_rocksdb(
     options: &LogOptions,
     needed: u64,
     show: &mut dyn FnMut(&Record),
-) -> Result<LogAtRest, OpenError> {
+) -> Result<OfflineLog, OpenError> {
     let store = Store::open(dir, options)?;
     let recovered = store.recover(options.cache_bytes_max)?;
-    let mut log = LogAtRest {
+    let mut log = OfflineLog {
         state: recovered.state,
         last: None,
         lost: None,
@@ -141,7 +141,7 @@ fn in_rocksdb(
 }
 
 /// Returns a description of what the disk had confirmed, if the log has less than that.
-fn below_mark(dir: &Path, found: &LogState) -> Option<String> {
+fn loss_against_mark(dir: &Path, found: &LogState) -> Option<String> {
     let path = MarkFile::path_of(dir);
     // Opening the mark would create it.
     if !path.exists() {
@@ -203,7 +203,7 @@ mod tests {
             drop(log);
 
             let mut shown = Vec::new();
-            let seen = look_at_log(&dir, 0, &mut |entry| shown.push(entry.id)).unwrap();
+            let seen = inspect_log(&dir, 0, &mut |entry| shown.push(entry.id)).unwrap();
             assert_eq!((&seen.last, &seen.lost), (&Some(entry(2, 3)), &None));
             assert_eq!(seen.state.vote, Some(vote));
             assert_eq!(
@@ -216,7 +216,7 @@ mod tests {
             assert_eq!(open(&dir).read(0, 4, usize::MAX).unwrap(), records);
         }
         let tmp = tempfile::tempdir().unwrap();
-        let missing = look_at_log(&tmp.path().join("log"), 0, &mut |_| panic!("there is none")).unwrap();
+        let missing = inspect_log(&tmp.path().join("log"), 0, &mut |_| panic!("there is none")).unwrap();
         assert_eq!(missing.state, LogState::default());
     }
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::cache::Budget;
 use super::disk_log::SEGMENTS;
-use super::marked::Medium;
+use super::marked::Backend;
 use super::queue::{Batch, Op, Recovered};
 use super::segments::{self, Segments};
 use super::store::Store;
@@ -15,19 +15,19 @@ use super::{LogId, LogOptions};
 use crate::error::OpenError;
 use crate::small_file;
 
-const BESIDE: &str = "converting";
+const TEMP_DIR: &str = "converting";
 /// The number of bytes copied at a time.
 const PIECE_BYTES: usize = 8 << 20;
 /// The disk space that must remain free while both logs exist.
-const FREE_BYTES_LEAST: u64 = 256 << 20;
-const SAY_EVERY: Duration = Duration::from_secs(2);
+const FREE_BYTES_MIN: u64 = 256 << 20;
+const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Converts the log in `store`. Returns `false` and leaves the log unchanged if there is not enough disk space.
 pub(super) fn convert(dir: &Path, store: &Store, log: &Recovered, options: &LogOptions) -> Result<bool, OpenError> {
     let failed = |error| OpenError::io(format!("convert the log in {}", dir.display()), error);
-    let beside = dir.join(BESIDE);
+    let beside = dir.join(TEMP_DIR);
     small_file::remove_tree(&beside).map_err(failed)?;
-    let needed = small_file::tree_bytes(dir) + FREE_BYTES_LEAST;
+    let needed = small_file::tree_bytes(dir) + FREE_BYTES_MIN;
     let stat = nix::sys::statvfs::statvfs(dir).map_err(|error| failed(error.into()))?;
     let free = stat.blocks_available().saturating_mul(stat.fragment_size());
     if free < needed {
@@ -61,7 +61,7 @@ fn copy(beside: &Path, store: &Store, log: &Recovered, options: &LogOptions) -> 
         };
         next = last.index + 1;
         write(vec![Op::Append(records)], Some(last))?;
-        if said.elapsed() >= SAY_EVERY {
+        if said.elapsed() >= PROGRESS_LOG_INTERVAL {
             said = Instant::now();
             let percent = (next - log.first) * 100 / (log.next - log.first);
             tracing::info!(percent, "converting the log to its new format");

@@ -22,7 +22,7 @@ use super::writer::{self, Disk};
 use super::{Done, LogId, LogOptions, LogState, LogStats, LogStore, Record, Vote};
 use crate::error::{FatalHook, OpenError};
 use crate::small_file;
-use crate::uneven::uneven;
+use crate::uneven::jittered;
 
 /// The subdirectory of the log's directory that holds the segments.
 pub(super) const SEGMENTS: &str = "segments";
@@ -83,7 +83,7 @@ impl DiskLog {
             found: found.to_owned(),
         };
         let options = LogOptions {
-            write_buffer_bytes: uneven(options.write_buffer_bytes, &mut rand::rng()),
+            write_buffer_bytes: jittered(options.write_buffer_bytes, &mut rand::rng()),
             ..options
         };
         let (in_segments, in_rocksdb) = (dir.join(SEGMENTS).exists(), dir.join(CURRENT).exists());
@@ -107,7 +107,7 @@ impl DiskLog {
         let segments_dir = dir.join(SEGMENTS);
         let log = segments::replay(&segments_dir, &options)?;
         let found = check_mark(dir, marked, &log.recovered)?;
-        if let Some(beyond) = &log.beyond {
+        if let Some(beyond) = &log.unreachable_segments {
             return Err(OpenError::LostAcknowledgedData {
                 log: dir.to_owned(),
                 marked: beyond.clone(),

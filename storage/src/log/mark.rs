@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_write_leaves_the_one_before() {
+    fn a_torn_write_leaves_the_previous_mark() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("m");
         let (mut file, _) = MarkFile::open(&path).unwrap();
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn two_damaged_halves_are_refused() {
+    fn two_damaged_slots_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("m");
         let (mut file, _) = MarkFile::open(&path).unwrap();

@@ -10,7 +10,7 @@ use super::queue::{Batch, Op};
 use super::writer::Disk;
 
 /// The files that store the log's entries.
-pub(super) trait Medium: Send + 'static {
+pub(super) trait Backend: Send + 'static {
     /// Writes the batch atomically. It is not called again after an error.
     fn write(&mut self, batch: &Batch, sync: bool) -> io::Result<()>;
 }
@@ -41,7 +41,7 @@ impl<M> Marked<M> {
     }
 }
 
-impl<M: Medium> Disk for Marked<M> {
+impl<M: Backend> Disk for Marked<M> {
     fn commit(&mut self, batch: &Batch) -> io::Result<()> {
         let after = self.after(batch);
         if !after.covers(&self.mark) {
@@ -57,7 +57,7 @@ impl<M: Medium> Disk for Marked<M> {
 
 /// Returns `true` only if a planted bug skips the sync.
 fn is_left_unsynced(batch: &Batch) -> bool {
-    let vote_only = || batch.ops.iter().all(|op| matches!(op, Op::Vote(_) | Op::Nothing));
+    let vote_only = || batch.ops.iter().all(|op| matches!(op, Op::Vote(_) | Op::Noop));
     is_planted(Bug::AckBeforeFsync) || (is_planted(Bug::VoteNotSynced) && vote_only())
 }
 
@@ -71,7 +71,7 @@ mod tests {
     /// A medium on which every write fails.
     struct Broken;
 
-    impl Medium for Broken {
+    impl Backend for Broken {
         fn write(&mut self, _: &Batch, _: bool) -> io::Result<()> {
             Err(io::Error::other("broken"))
         }

@@ -137,7 +137,7 @@ impl MemoryLog {
                 })
                 .collect()
         };
-        self.announce();
+        self.publish_flushed();
         dones.into_iter().for_each(|done| done(Ok(())));
     }
 
@@ -209,14 +209,14 @@ impl MemoryLog {
         // A new committed index alone does not trigger a flush.
         let flush = !inner.manual && done.is_some();
         let cut = matches!(change, Change::Truncate(_));
-        let (early, done) = match is_answered_early(&change) {
+        let (early, done) = match is_acknowledged_early(&change) {
             true => (done, None),
             false => (None, done),
         };
         inner.waiting.push((change, done));
         drop(inner);
         if cut || early.is_some() {
-            self.announce();
+            self.publish_flushed();
         }
         early.into_iter().for_each(|done| done(Ok(())));
         if flush {
@@ -225,7 +225,7 @@ impl MemoryLog {
     }
 
     /// Publishes how much of the readable log is durable.
-    fn announce(&self) {
+    fn publish_flushed(&self) {
         let inner = self.lock();
         // Entries that a waiting truncation will delete are already gone from the readable log.
         let cut = inner.waiting.iter().filter_map(|(change, _)| match change {
@@ -243,7 +243,7 @@ impl MemoryLog {
 }
 
 /// Returns `true` only if a planted bug acknowledges the change before it is durable.
-fn is_answered_early(change: &Change) -> bool {
+fn is_acknowledged_early(change: &Change) -> bool {
     match change {
         Change::Append(_) => is_planted(Bug::AckBeforeFsync),
         Change::Vote(_) => is_planted(Bug::VoteNotSynced),

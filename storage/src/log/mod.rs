@@ -36,7 +36,7 @@ use bincode::{Decode, Encode};
 use bytes::Bytes;
 use tokio::sync::watch;
 
-pub use at_rest::{LogAtRest, look_at_log};
+pub use at_rest::{OfflineLog, inspect_log};
 pub use disk_log::DiskLog;
 pub use memory::MemoryLog;
 pub use options::{LogOptions, LogStats, OnSync};

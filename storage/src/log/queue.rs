@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::cache::{Budget, Cache};
 use super::retained::{self, Retained};
 use super::{Done, LogId, LogOptions, LogState, LogStats, Record, Vote};
-use crate::aside::aside;
+use crate::blocking::block_in_place;
 
 /// A change that is queued for the disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(super) enum Op {
     },
     Purge(LogId),
     /// Changes nothing, but is acknowledged in queue order.
-    Nothing,
+    Noop,
 }
 
 struct Queued {
@@ -63,7 +63,7 @@ impl Batch {
 
     /// Returns whether the batch has nothing to write.
     pub(super) fn is_noop(&self) -> bool {
-        self.committed.is_none() && self.ops.iter().all(|op| *op == Op::Nothing)
+        self.committed.is_none() && self.ops.iter().all(|op| *op == Op::Noop)
     }
 
     pub(super) fn entries(&self) -> usize {
@@ -91,7 +91,7 @@ struct Inner {
     cache: Cache,
     retained: Retained,
     /// The number of truncations and purges. A disk read starts over if this changes during the read.
-    cuts: u64,
+    removals: u64,
     queue: VecDeque<Queued>,
     /// The size of the queued changes plus the batch that is being written.
     waiting_bytes: usize,
@@ -99,7 +99,7 @@ struct Inner {
     committed_unsaved: bool,
     durable: Option<LogId>,
     /// The reason why the log accepts no more changes, once it is closed or has failed.
-    ended: Option<String>,
+    end_reason: Option<String>,
     stats: LogStats,
 }
 
@@ -108,8 +108,8 @@ pub(super) struct Queue {
     /// Held only for short in-memory work and never across an await. There are two rare exceptions: a truncation below
     /// the cache looks up one id on disk, and an append waits on a full queue (which releases the lock).
     inner: Mutex<Inner>,
-    work: Condvar,
-    room: Condvar,
+    has_work: Condvar,
+    has_space: Condvar,
     flushed: watch::Sender<Option<LogId>>,
     queue_bytes_max: usize,
     batch_bytes_max: usize,
@@ -141,17 +141,17 @@ impl Queue {
                 next,
                 cache,
                 retained,
-                cuts: 0,
+                removals: 0,
                 queue: VecDeque::new(),
                 waiting_bytes: 0,
                 batch_since: None,
                 committed_unsaved: false,
                 durable: state.last,
-                ended: None,
+                end_reason: None,
                 stats: LogStats::default(),
             }),
-            work: Condvar::new(),
-            room: Condvar::new(),
+            has_work: Condvar::new(),
+            has_space: Condvar::new(),
             flushed: watch::Sender::new(state.last),
             queue_bytes_max: options.queue_bytes_max,
             batch_bytes_max: options.batch_bytes_max,
@@ -210,13 +210,13 @@ impl Queue {
             let is_full = |inner: &mut Inner| {
                 inner.waiting_bytes > 0
                     && inner.waiting_bytes + cost_bytes > self.queue_bytes_max
-                    && inner.ended.is_none()
+                    && inner.end_reason.is_none()
             };
             drop(inner);
-            inner = aside(|| self.room.wait_while(self.lock(), is_full))
+            inner = block_in_place(|| self.has_space.wait_while(self.lock(), is_full))
                 .expect("no one panics while holding the log's lock");
         }
-        if inner.ended.is_none() && !inner.follows(&records) {
+        if inner.end_reason.is_none() && !inner.follows(&records) {
             let last = inner.state.last;
             drop(inner);
             let first = records.first().map(|record| record.id);
@@ -225,7 +225,7 @@ impl Queue {
         }
         let op = |inner: &mut Inner| {
             let (Some(first), Some(last)) = (records.first(), records.last()) else {
-                return Op::Nothing;
+                return Op::Noop;
             };
             if inner.first == inner.next {
                 inner.first = first.id.index;
@@ -266,7 +266,7 @@ impl Queue {
         let inner = self.lock();
         let from = last.map_or(0, |last| last.saturating_add(1)).max(inner.first);
         if from >= inner.next {
-            return self.change(inner, 0, done, |_| Op::Nothing);
+            return self.change(inner, 0, done, |_| Op::Noop);
         }
         let end = if from == inner.first {
             Ok(inner.state.purged)
@@ -289,7 +289,7 @@ impl Queue {
             inner.state.last = end;
             inner.cache.truncate(from);
             inner.retained.truncate(from);
-            inner.cuts += 1;
+            inner.removals += 1;
             if inner.durable > end {
                 inner.durable = end;
                 self.flushed.send_replace(end);
@@ -301,7 +301,7 @@ impl Queue {
     pub(super) fn purge(&self, upto: LogId, done: Done) {
         self.change(self.lock(), 0, done, |inner| {
             if inner.state.purged.is_some_and(|purged| purged.index >= upto.index) {
-                return Op::Nothing;
+                return Op::Noop;
             }
             inner.state.purged = Some(upto);
             let first = upto.index + 1;
@@ -312,7 +312,7 @@ impl Queue {
             inner.first = inner.first.max(first);
             inner.cache.purge(first);
             inner.retained.purge(first);
-            inner.cuts += 1;
+            inner.removals += 1;
             Op::Purge(upto)
         });
     }
@@ -326,7 +326,7 @@ impl Queue {
         done: Done,
         op: impl FnOnce(&mut Inner) -> Op,
     ) {
-        if let Some(reason) = &inner.ended {
+        if let Some(reason) = &inner.end_reason {
             let error = io::Error::other(reason.clone());
             drop(inner);
             return done(Err(error));
@@ -342,7 +342,7 @@ impl Queue {
             done,
         });
         drop(inner);
-        self.work.notify_one();
+        self.has_work.notify_one();
     }
 
     /// Implements [`super::LogStore::read`]. `disk` is called to read durable entries with `from <= index < to`.
@@ -360,7 +360,7 @@ impl Queue {
             loop {
                 let (next, disk_to) = {
                     let inner = self.lock();
-                    if *cuts.get_or_insert(inner.cuts) != inner.cuts {
+                    if *cuts.get_or_insert(inner.removals) != inner.removals {
                         continue 'again;
                     }
                     let next = out.last().map_or(from, |last| last.id.index + 1).max(inner.first);
@@ -377,15 +377,15 @@ impl Queue {
                     }
                 };
                 let before = out.len();
-                match aside(|| disk(next, disk_to, &mut budget)) {
+                match block_in_place(|| disk(next, disk_to, &mut budget)) {
                     Ok(records) => out.extend(records),
                     // The entries were truncated or purged during the read, so the error does not mean damage.
-                    Err(_) if cuts != Some(self.lock().cuts) => continue 'again,
+                    Err(_) if cuts != Some(self.lock().removals) => continue 'again,
                     Err(error) => return Err(error),
                 }
                 let full = out.len() == before || out.last().is_some_and(|last| last.id.index + 1 < disk_to);
                 if full {
-                    if cuts != Some(self.lock().cuts) {
+                    if cuts != Some(self.lock().removals) {
                         continue 'again;
                     }
                     return Ok(out);
@@ -398,9 +398,9 @@ impl Queue {
     /// is written. The caller must report the result through [`Self::complete`] or [`Self::fail`].
     pub(super) fn next_batch(&self) -> Option<Batch> {
         let mut inner = self.lock();
-        while inner.queue.is_empty() && inner.ended.is_none() {
+        while inner.queue.is_empty() && inner.end_reason.is_none() {
             inner = self
-                .work
+                .has_work
                 .wait(inner)
                 .expect("no one panics while holding the log's lock");
         }
@@ -451,18 +451,18 @@ impl Queue {
         self.flushed
             .send_if_modified(|value| std::mem::replace(value, inner.durable) != inner.durable);
         drop(inner);
-        self.room.notify_all();
+        self.has_space.notify_all();
     }
 
     /// Marks the log as failed. All queued and future changes fail with `reason`.
     pub(super) fn fail(&self, reason: &str) {
         let mut inner = self.lock();
-        inner.ended = Some(reason.to_owned());
+        inner.end_reason = Some(reason.to_owned());
         inner.committed_unsaved = false;
         let queue = std::mem::take(&mut inner.queue);
         drop(inner);
-        self.room.notify_all();
-        self.work.notify_all();
+        self.has_space.notify_all();
+        self.has_work.notify_all();
         for queued in queue {
             (queued.done)(Err(io::Error::other(reason.to_owned())));
         }
@@ -471,10 +471,10 @@ impl Queue {
     /// Closes the log to new changes. Queued changes are still written.
     pub(super) fn close(&self) {
         let mut inner = self.lock();
-        inner.ended.get_or_insert_with(|| "the log is closed".to_owned());
+        inner.end_reason.get_or_insert_with(|| "the log is closed".to_owned());
         drop(inner);
-        self.room.notify_all();
-        self.work.notify_all();
+        self.has_space.notify_all();
+        self.has_work.notify_all();
     }
 }
 
@@ -539,7 +539,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_goes_on_from_disk_to_memory() {
+    fn a_read_continues_from_disk_to_memory() {
         let queue = queue();
         assert_eq!(
             ids(queue.read(6, 99, usize::MAX, old)),

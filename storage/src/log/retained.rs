@@ -1,6 +1,6 @@
 //! Tracks the size and age of the log's entries, for purging by size and by age.
 //!
-//! The figures are not kept per entry, but as samples (`Mark`) about 1 MiB or ten seconds apart. The entries between
+//! The figures are not kept per entry, but as samples (`Sample`) about 1 MiB or ten seconds apart. The entries between
 //! two samples count as equally large, and as young as the later sample. Entries that existed when the log was opened
 //! count as appended at that time, and the size of the uncached ones is estimated.
 
@@ -10,18 +10,18 @@ use std::time::Duration;
 /// tokio's `Instant`, which follows the simulated clock if there is one.
 pub(super) use tokio::time::Instant;
 
-/// A sample is taken after `MARK_BYTES` or `MARK_AGE`, whichever comes first. So a purge by size deletes at most this
+/// A sample is taken after `SAMPLE_BYTES` or `SAMPLE_INTERVAL`, whichever comes first. So a purge by size deletes at most this
 /// many bytes (plus one entry) more than necessary.
-const MARK_BYTES: u64 = 1 << 20;
-const MARK_AGE: Duration = Duration::from_secs(10);
+const SAMPLE_BYTES: u64 = 1 << 20;
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The maximum number of samples, enough for 4 GiB or 11 hours. Beyond it every second sample is dropped, so older
 /// entries are tracked more coarsely.
-const MARKS_MAX: usize = 4096;
+const SAMPLES_MAX: usize = 4096;
 
 /// A sample, taken between two entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Mark {
+struct Sample {
     /// The sample covers the entries below this index.
     next: u64,
     /// The total size of those entries, counted from an arbitrary origin.
@@ -32,23 +32,23 @@ struct Mark {
 
 #[derive(Debug)]
 pub(super) struct Retained {
-    start: Mark,
+    start: Sample,
     /// The samples strictly between `start` and `end`, in ascending order.
-    marks: VecDeque<Mark>,
-    end: Mark,
+    samples: VecDeque<Sample>,
+    end: Sample,
 }
 
 impl Retained {
     /// Creates the tracker for an empty log whose entries will begin at index `first`.
     pub(super) fn new(first: u64, now: Instant) -> Self {
-        let mark = Mark {
+        let mark = Sample {
             next: first,
             bytes: 0,
             at: now,
         };
         Self {
             start: mark,
-            marks: VecDeque::new(),
+            samples: VecDeque::new(),
             end: mark,
         }
     }
@@ -66,19 +66,20 @@ impl Retained {
             self.start.at = now;
             self.end = self.start;
         }
-        let last = self.marks.back().copied().unwrap_or(self.start);
-        let far = self.end.bytes - last.bytes >= MARK_BYTES || now.saturating_duration_since(last.at) >= MARK_AGE;
+        let last = self.samples.back().copied().unwrap_or(self.start);
+        let far =
+            self.end.bytes - last.bytes >= SAMPLE_BYTES || now.saturating_duration_since(last.at) >= SAMPLE_INTERVAL;
         if far && self.end.next > last.next {
-            self.marks.push_back(self.end);
-            if self.marks.len() > MARKS_MAX {
+            self.samples.push_back(self.end);
+            if self.samples.len() > SAMPLES_MAX {
                 let mut keep = false;
-                self.marks.retain(|_| {
+                self.samples.retain(|_| {
                     keep = !keep;
                     keep
                 });
             }
         }
-        self.end = Mark {
+        self.end = Sample {
             next,
             bytes: self.end.bytes + bytes,
             at: now,
@@ -92,8 +93,8 @@ impl Retained {
         if from < self.end.next {
             self.end.bytes = self.bytes_below(from);
             self.end.next = from;
-            while self.marks.back().is_some_and(|mark| mark.next >= from) {
-                self.marks.pop_back();
+            while self.samples.back().is_some_and(|mark| mark.next >= from) {
+                self.samples.pop_back();
             }
         }
     }
@@ -105,8 +106,8 @@ impl Retained {
         } else if first > self.start.next {
             self.start.bytes = self.bytes_below(first);
             self.start.next = first;
-            while self.marks.front().is_some_and(|mark| mark.next <= first) {
-                self.marks.pop_front();
+            while self.samples.front().is_some_and(|mark| mark.next <= first) {
+                self.samples.pop_front();
             }
         }
     }
@@ -116,26 +117,26 @@ impl Retained {
         if self.bytes() <= bytes {
             return None;
         }
-        let at = self.marks.partition_point(|mark| self.end.bytes - mark.bytes > bytes);
-        Some(self.marks.get(at).unwrap_or(&self.end).next - 1)
+        let at = self.samples.partition_point(|mark| self.end.bytes - mark.bytes > bytes);
+        Some(self.samples.get(at).unwrap_or(&self.end).next - 1)
     }
 
     /// See [`super::LogStore::index_older_than`].
     pub(super) fn index_older_than(&self, age: Duration, now: Instant) -> Option<u64> {
-        let old = |mark: &Mark| now.saturating_duration_since(mark.at) > age;
+        let old = |mark: &Sample| now.saturating_duration_since(mark.at) > age;
         if self.start.next < self.end.next && old(&self.end) {
             return Some(self.end.next - 1);
         }
-        let at = self.marks.partition_point(old);
-        Some(self.marks.get(at.checked_sub(1)?)?.next - 1)
+        let at = self.samples.partition_point(old);
+        Some(self.samples.get(at.checked_sub(1)?)?.next - 1)
     }
 
-    /// Returns the total size of the entries below `next`, on the scale of `Mark::bytes`. Interpolates linearly between
+    /// Returns the total size of the entries below `next`, on the scale of `Sample::bytes`. Interpolates linearly between
     /// two samples.
     fn bytes_below(&self, next: u64) -> u64 {
-        let at = self.marks.partition_point(|mark| mark.next <= next);
-        let below = at.checked_sub(1).map_or(&self.start, |at| &self.marks[at]);
-        let above = self.marks.get(at).unwrap_or(&self.end);
+        let at = self.samples.partition_point(|mark| mark.next <= next);
+        let below = at.checked_sub(1).map_or(&self.start, |at| &self.samples[at]);
+        let above = self.samples.get(at).unwrap_or(&self.end);
         let part = |whole: u64| u128::from(whole) * u128::from(next - below.next) / u128::from(above.next - below.next);
         let part = part(above.bytes - below.bytes);
         below.bytes + u64::try_from(part).expect("a part of a u64 fits into a u64")
@@ -162,14 +163,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_weighs_no_more_than_asked_and_hardly_less() {
+    fn the_kept_size_is_just_below_the_limit() {
         let (retained, _) = filled();
         assert_eq!(retained.bytes(), 1000 * 100 * KIB);
         for bytes in (0..retained.bytes()).step_by(33_333) {
             let index = retained.index_to_keep_bytes(bytes).unwrap();
             let kept = (1000 - index) * 100 * KIB;
             assert!(
-                kept <= bytes && kept + MARK_BYTES + 200 * KIB > bytes,
+                kept <= bytes && kept + SAMPLE_BYTES + 200 * KIB > bytes,
                 "{kept} of {bytes}"
             );
         }
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_old_is_as_old_as_asked_and_hardly_older() {
+    fn the_index_by_age_is_accurate_to_one_sample() {
         let (retained, begin) = filled();
         let now = after(begin, 1100);
         for age in 100..1099 {
@@ -239,9 +240,9 @@ mod tests {
     fn marks_are_bounded_and_stay_usable() {
         let begin = Instant::now();
         let mut retained = Retained::new(0, begin);
-        let entries = 10 * MARKS_MAX as u64;
+        let entries = 10 * SAMPLES_MAX as u64;
         (0..entries).for_each(|n| retained.push(n, n + 1, MIB, after(begin, n)));
-        assert!(retained.marks.len() <= MARKS_MAX);
+        assert!(retained.samples.len() <= SAMPLES_MAX);
         assert_eq!(retained.bytes(), entries * MIB);
         for kept in [0, 10, 100, 1000, entries - 100] {
             let index = retained.index_to_keep_bytes(kept * MIB).unwrap();

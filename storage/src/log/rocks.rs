@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rocksdb::{WriteBatch, WriteOptions};
 
-use super::marked::Medium;
+use super::marked::Backend;
 use super::queue::{Batch, Op};
 use super::record::{self, Meta};
 use super::store::Store;
@@ -15,7 +15,7 @@ pub(super) struct RocksWriter {
     scratch: Vec<u8>,
 }
 
-impl Medium for RocksWriter {
+impl Backend for RocksWriter {
     fn write(&mut self, batch: &Batch, sync: bool) -> io::Result<()> {
         let writes = self.encode(batch);
         let mut options = WriteOptions::default();
@@ -59,7 +59,7 @@ impl RocksWriter {
                     writes.put_cf(meta, key, record::encode_log_id(&key, upto));
                     writes.delete_range(record::record_key(group, 0), record::record_key(group, upto.index + 1));
                 }
-                Op::Nothing => {}
+                Op::Noop => {}
             }
         }
         if let Some(committed) = batch.committed {

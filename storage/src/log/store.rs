@@ -48,7 +48,7 @@ impl Store {
     pub(super) fn open(dir: &Path, options: &LogOptions) -> Result<Store, OpenError> {
         let (mut db_options, records, meta) = db_options(options);
         // The log's tables are rarely read. In the page cache they would only evict the state's pages.
-        db_options.set_use_direct_io_for_flush_and_compaction(small_file::takes_direct_io(dir));
+        db_options.set_use_direct_io_for_flush_and_compaction(small_file::supports_direct_io(dir));
         let families = [
             ColumnFamilyDescriptor::new(rocksdb::DEFAULT_COLUMN_FAMILY_NAME, records),
             ColumnFamilyDescriptor::new(META, meta),

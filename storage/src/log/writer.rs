@@ -79,14 +79,14 @@ mod tests {
 
     /// A fake disk that reports each batch to the test, then waits for the test to supply the result.
     struct Gate {
-        began: Sender<Seen>,
+        began: Sender<SeenBatch>,
         end: Receiver<io::Result<()>>,
     }
 
     impl Disk for Gate {
         fn commit(&mut self, batch: &Batch) -> io::Result<()> {
             self.began
-                .send(Seen {
+                .send(SeenBatch {
                     ops: batch.ops.clone(),
                     committed: batch.committed,
                 })
@@ -95,22 +95,22 @@ mod tests {
         }
     }
 
-    struct Seen {
+    struct SeenBatch {
         ops: Vec<Op>,
         committed: Option<Option<LogId>>,
     }
 
-    struct Bench {
+    struct Fixture {
         queue: Arc<Queue>,
-        began: Receiver<Seen>,
+        began: Receiver<SeenBatch>,
         end: Sender<io::Result<()>>,
         /// The results that the `done` callbacks received, in order.
-        told: Arc<Mutex<Vec<(u64, bool)>>>,
+        results: Arc<Mutex<Vec<(u64, bool)>>>,
         fatal: Receiver<String>,
         writer: Option<JoinHandle<()>>,
     }
 
-    impl Bench {
+    impl Fixture {
         fn new(options: LogOptions) -> Self {
             let state = LogState::default();
             let cache = Cache::new(options.cache_bytes_max);
@@ -142,18 +142,18 @@ mod tests {
                     )
                 }
             });
-            Bench {
+            Fixture {
                 queue,
                 began,
                 end,
-                told: Arc::default(),
+                results: Arc::default(),
                 fatal,
                 writer: Some(writer),
             }
         }
 
         fn done(&self, name: u64) -> Done {
-            let told = self.told.clone();
+            let told = self.results.clone();
             Box::new(move |result| told.lock().unwrap().push((name, result.is_ok())))
         }
 
@@ -161,8 +161,8 @@ mod tests {
             self.queue.append(vec![record(index)], self.done(index), None);
         }
 
-        fn told(&self) -> Vec<(u64, bool)> {
-            self.told.lock().unwrap().clone()
+        fn results(&self) -> Vec<(u64, bool)> {
+            self.results.lock().unwrap().clone()
         }
 
         fn finish(&mut self) {
@@ -183,8 +183,8 @@ mod tests {
     }
 
     #[test]
-    fn what_gathers_during_a_sync_goes_out_with_the_next_one() {
-        let mut bench = Bench::new(LogOptions::default());
+    fn changes_during_a_sync_share_the_next_one() {
+        let mut bench = Fixture::new(LogOptions::default());
         bench.append(0);
         assert_eq!(bench.began.recv().unwrap().ops.len(), 1);
         (1..100).for_each(|index| bench.append(index));
@@ -193,22 +193,22 @@ mod tests {
             Some(record(99).id),
             "readable before it is durable"
         );
-        assert_eq!(bench.told(), [], "nothing is acknowledged before the sync");
+        assert_eq!(bench.results(), [], "nothing is acknowledged before the sync");
         assert_eq!(*bench.queue.flushed().borrow(), None);
         bench.end.send(Ok(())).unwrap();
         assert_eq!(bench.began.recv().unwrap().ops.len(), 99);
-        assert_eq!(bench.told(), [(0, true)]);
+        assert_eq!(bench.results(), [(0, true)]);
         assert_eq!(*bench.queue.flushed().borrow(), Some(record(0).id));
         bench.end.send(Ok(())).unwrap();
         bench.finish();
-        assert_eq!(bench.told(), (0..100).map(|index| (index, true)).collect::<Vec<_>>());
+        assert_eq!(bench.results(), (0..100).map(|index| (index, true)).collect::<Vec<_>>());
         let stats = bench.queue.stats();
         assert_eq!((stats.syncs, stats.entries, stats.queued_bytes), (2, 100, 0));
     }
 
     #[test]
     fn a_failed_sync_is_never_tried_again() {
-        let mut bench = Bench::new(LogOptions::default());
+        let mut bench = Fixture::new(LogOptions::default());
         bench.append(0);
         bench.began.recv().unwrap();
         bench.append(1);
@@ -220,7 +220,7 @@ mod tests {
         assert!(reason.contains("EIO"), "{reason}");
         bench.append(3);
         bench.finish();
-        assert_eq!(bench.told(), [(0, true), (1, false), (2, false), (3, false)]);
+        assert_eq!(bench.results(), [(0, true), (1, false), (2, false), (3, false)]);
         assert_eq!(bench.began.iter().count(), 0, "the disk is not written again");
         assert_eq!(bench.fatal.iter().count(), 0, "the hook is called once");
         assert_eq!(*bench.queue.flushed().borrow(), Some(record(0).id));
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_truncation_takes_back_what_a_running_sync_will_make_durable() {
-        let mut bench = Bench::new(LogOptions::default());
+        let mut bench = Fixture::new(LogOptions::default());
         bench.queue.append((0..10).map(record).collect(), bench.done(0), None);
         bench.began.recv().unwrap();
         bench
@@ -253,7 +253,7 @@ mod tests {
             queue_bytes_max: 3 * record(0).cost_bytes(),
             ..LogOptions::default()
         };
-        let mut bench = Bench::new(options);
+        let mut bench = Fixture::new(options);
         bench.append(0);
         bench.began.recv().unwrap();
         bench.append(1);
@@ -270,7 +270,7 @@ mod tests {
         waiting.join().unwrap();
         assert_eq!(bench.queue.state().last, Some(record(3).id));
         bench.finish();
-        assert_eq!(bench.told(), [(0, true), (1, true), (2, true), (3, true)]);
+        assert_eq!(bench.results(), [(0, true), (1, true), (2, true), (3, true)]);
     }
 
     #[test]
@@ -279,7 +279,7 @@ mod tests {
             batch_bytes_max: 3 * record(0).cost_bytes(),
             ..LogOptions::default()
         };
-        let mut bench = Bench::new(options);
+        let mut bench = Fixture::new(options);
         bench.append(0);
         bench.began.recv().unwrap();
         (1..8).for_each(|index| bench.append(index));
@@ -294,8 +294,8 @@ mod tests {
     }
 
     #[test]
-    fn committed_travels_with_the_next_write_but_not_before_its_entry() {
-        let mut bench = Bench::new(LogOptions {
+    fn committed_is_saved_with_the_next_write_but_not_before_its_entry() {
+        let mut bench = Fixture::new(LogOptions {
             batch_bytes_max: 1,
             ..LogOptions::default()
         });
@@ -314,8 +314,8 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_on_the_writer_ends_the_log_aloud() {
-        let mut bench = Bench::new(LogOptions::default());
+    fn a_panic_on_the_writer_is_reported_as_fatal() {
+        let mut bench = Fixture::new(LogOptions::default());
         bench
             .queue
             .append(vec![record(0)], Box::new(|_| panic!("a done that panics")), None);
@@ -324,12 +324,12 @@ mod tests {
         assert!(bench.fatal.recv().unwrap().contains("panicked"));
         bench.append(1);
         bench.finish();
-        assert_eq!(bench.told(), [(1, false)]);
+        assert_eq!(bench.results(), [(1, false)]);
     }
 
     #[test]
     fn the_oldest_waiting_change_has_an_age() {
-        let mut bench = Bench::new(LogOptions::default());
+        let mut bench = Fixture::new(LogOptions::default());
         assert_eq!(bench.queue.stats().oldest_unsynced, None);
         bench.append(0);
         bench.began.recv().unwrap();

@@ -8,16 +8,16 @@ use std::path::{Path, PathBuf};
 
 use super::{Identity, NodeDir, load_identity, lock, save_identity};
 use crate::error::OpenError;
-use crate::log::{LogState, look_at_log};
+use crate::log::{LogState, inspect_log};
 use crate::small_file;
-use crate::state::look_at_state;
+use crate::state::inspect_state;
 
 /// The version of a directory that holds a seed. It keeps out builds that do not know seeds, which would start a
 /// cluster in which only one node has the data.
 pub(super) const VERSION: u64 = 3;
 
 /// The node id of a seed that has no owner yet.
-pub(super) const NOBODY: u64 = 0;
+pub(super) const NO_OWNER: u64 = 0;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Seed {
@@ -25,7 +25,7 @@ pub(super) enum Seed {
     Unfinished {
         from: String,
     },
-    Whole {
+    Complete {
         from: String,
     },
 }
@@ -37,7 +37,7 @@ impl Seed {
     pub(super) fn to_line(&self) -> String {
         match self {
             Seed::Unfinished { from } => format!("{}{from}", Self::UNFINISHED),
-            Seed::Whole { from } => format!("{}{from}", Self::WHOLE),
+            Seed::Complete { from } => format!("{}{from}", Self::WHOLE),
         }
     }
 
@@ -47,7 +47,7 @@ impl Seed {
             .map(|from| Seed::Unfinished { from: from.to_owned() });
         unfinished.or_else(|| {
             line.strip_prefix(Self::WHOLE)
-                .map(|from| Seed::Whole { from: from.to_owned() })
+                .map(|from| Seed::Complete { from: from.to_owned() })
         })
     }
 }
@@ -82,7 +82,7 @@ impl SeedDir {
             None => return Err(OpenError::Occupied { dir: dir.to_owned() }),
         };
         let identity = Identity {
-            node_id: NOBODY,
+            node_id: NO_OWNER,
             store_id: format!("{:032x}", rand::random::<u128>()),
             cluster_id: None,
             version: VERSION,
@@ -127,7 +127,7 @@ impl SeedDir {
         let failed = |error| OpenError::io(format!("finish {}", self.dir.display()), error);
         small_file::remove_tree(&self.incoming_dir()).map_err(failed)?;
         let whole = Identity {
-            seed: Some(Seed::Whole {
+            seed: Some(Seed::Complete {
                 from: self.from.clone(),
             }),
             ..self.identity.clone()
@@ -151,7 +151,7 @@ impl NodeDir {
     /// Returns the description of the seed's source, or `None` if the directory is not a seed.
     pub fn seed(&self) -> Option<String> {
         match &self.lock_identity().seed {
-            Some(Seed::Whole { from } | Seed::Unfinished { from }) => Some(from.clone()),
+            Some(Seed::Complete { from } | Seed::Unfinished { from }) => Some(from.clone()),
             None => None,
         }
     }
@@ -186,15 +186,15 @@ impl NodeDir {
 
 /// The locked directory of a stopped node. The node cannot start while this value exists.
 #[derive(Debug)]
-pub struct DirAtRest {
+pub struct OfflineDir {
     dir: PathBuf,
     pub identity: Identity,
     _lock: File,
 }
 
-impl DirAtRest {
+impl OfflineDir {
     /// Locks `dir`. Returns `None` if it has no identity, which means that no node has ever used it.
-    pub fn hold(dir: &Path) -> Result<Option<DirAtRest>, OpenError> {
+    pub fn hold(dir: &Path) -> Result<Option<OfflineDir>, OpenError> {
         if !dir.join("IDENTITY").exists() {
             return Ok(None);
         }
@@ -202,7 +202,7 @@ impl DirAtRest {
         let Some(identity) = load_identity(dir)? else {
             return Ok(None);
         };
-        Ok(Some(DirAtRest {
+        Ok(Some(OfflineDir {
             dir: dir.to_owned(),
             identity,
             _lock: lock,
@@ -212,8 +212,8 @@ impl DirAtRest {
     /// Deletes the stores and the identity if the node has never stored an entry or a vote, so that a node with any id
     /// can use the directory. Returns `false` and changes nothing if it has data.
     pub fn clear_if_empty(self) -> Result<bool, OpenError> {
-        let log = look_at_log(&self.log_dir(), 0, &mut |_| {})?;
-        let applied = look_at_state(&self.state_dir(), |_, applied| applied.last)?.flatten();
+        let log = inspect_log(&self.log_dir(), 0, &mut |_| {})?;
+        let applied = inspect_state(&self.state_dir(), |_, applied| applied.last)?.flatten();
         if self.identity.seed.is_some() || log.state != LogState::default() || applied.is_some() {
             return Ok(false);
         }
@@ -251,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_no_nodes_until_it_is_whole_and_then_the_first_ones() {
+    fn a_complete_seed_belongs_to_the_first_node_that_opens_it() {
         let tmp = tempfile::tempdir().unwrap();
         let dir = tmp.path().join("new");
         let seed = SeedDir::begin(&dir, "a backup").unwrap();
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_data_is_not_filled() {
+    fn a_directory_with_data_cannot_become_a_seed() {
         let tmp = tempfile::tempdir().unwrap();
         drop(NodeDir::open(&tmp.path().join("node"), 1).unwrap());
         fs::create_dir(tmp.path().join("mount")).unwrap();
@@ -311,14 +311,14 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_at_rest_is_held() {
+    fn an_offline_directory_is_locked() {
         let tmp = tempfile::tempdir().unwrap();
-        assert!(DirAtRest::hold(&tmp.path().join("missing")).unwrap().is_none());
-        assert!(DirAtRest::hold(tmp.path()).unwrap().is_none());
+        assert!(OfflineDir::hold(&tmp.path().join("missing")).unwrap().is_none());
+        assert!(OfflineDir::hold(tmp.path()).unwrap().is_none());
         let node = NodeDir::open(tmp.path(), 4).unwrap();
-        assert!(matches!(DirAtRest::hold(tmp.path()), Err(OpenError::Locked { .. })));
+        assert!(matches!(OfflineDir::hold(tmp.path()), Err(OpenError::Locked { .. })));
         drop(node);
-        let held = DirAtRest::hold(tmp.path()).unwrap().unwrap();
+        let held = OfflineDir::hold(tmp.path()).unwrap().unwrap();
         assert_eq!(held.identity.node_id, 4);
         assert!(matches!(NodeDir::open(tmp.path(), 4), Err(OpenError::Locked { .. })));
     }

@@ -3,11 +3,17 @@
 use quorate_state_machine::Fatal;
 use quorate_state_machine::codec::{self, Kind};
 
-use super::{Applied, OWN_SPACE};
+use super::{Applied, RESERVED_SPACE};
 
 const VERSION: u8 = 1;
 
-pub(super) const KEY: &[u8] = &[OWN_SPACE[0], OWN_SPACE[1], OWN_SPACE[2], OWN_SPACE[3], b'a'];
+pub(super) const KEY: &[u8] = &[
+    RESERVED_SPACE[0],
+    RESERVED_SPACE[1],
+    RESERVED_SPACE[2],
+    RESERVED_SPACE[3],
+    b'a',
+];
 
 pub(super) fn encode(applied: &Applied) -> Vec<u8> {
     codec::encode(Kind::APPLIED, VERSION, applied)

@@ -12,21 +12,21 @@ use super::pointer::Pointer;
 use super::rocks::read_applied;
 use super::rocks_options::copy_options;
 use super::snapshot_view::SnapshotView;
-use super::{Applied, SCRATCH};
+use super::{Applied, RECREATED_FILES};
 use crate::error::OpenError;
 use crate::framing;
 use crate::small_file;
 
 /// Calls `look` with a read-only view of the state in `state_dir`. Returns `None` if there is no state.
-pub fn look_at_state<R>(state_dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<Option<R>, OpenError> {
+pub fn inspect_state<R>(state_dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<Option<R>, OpenError> {
     match Pointer::load(state_dir)? {
-        Some(pointer) => look_at_copy(&pointer.dir(state_dir), look).map(Some),
+        Some(pointer) => inspect_checkpoint(&pointer.dir(state_dir), look).map(Some),
         None => Ok(None),
     }
 }
 
 /// Calls `look` with a read-only view of the checkpoint in `dir`.
-pub fn look_at_copy<R>(dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<R, OpenError> {
+pub fn inspect_checkpoint<R>(dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<R, OpenError> {
     framing::check(dir)?;
     let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| OpenError::rocks(dir, error))?;
     let applied = read_applied(&db).map_err(|error| OpenError::corrupt(dir.display().to_string(), error))?;
@@ -46,7 +46,7 @@ pub fn copy_state(state_dir: &Path, to: &Path) -> Result<bool, OpenError> {
         let entry = entry.map_err(failed)?;
         let (source, copy) = (entry.path(), to.join(entry.file_name()));
         let name = entry.file_name();
-        if SCRATCH
+        if RECREATED_FILES
             .iter()
             .any(|scratch| name.to_string_lossy().starts_with(scratch))
         {
@@ -61,7 +61,7 @@ pub fn copy_state(state_dir: &Path, to: &Path) -> Result<bool, OpenError> {
 }
 
 /// Creates a state in `state_dir`, which must not have one, by moving the files of `checkpoint` there.
-pub fn begin_state(state_dir: &Path, checkpoint: &Path) -> Result<(), OpenError> {
+pub fn create_from_checkpoint(state_dir: &Path, checkpoint: &Path) -> Result<(), OpenError> {
     let begin = || -> io::Result<PathBuf> {
         fs::create_dir_all(state_dir)?;
         let dir = Pointer::FIRST.dir(state_dir);
@@ -114,10 +114,10 @@ mod tests {
         assert!(copy_state(&first, &copy).unwrap());
         let seen = |dir: &Path| {
             let look = |view: &dyn View, applied: &Applied| (view.get(&[0, 0, 0, 1, 7]).unwrap(), applied.clone());
-            look_at_state(dir, look).unwrap().unwrap()
+            inspect_state(dir, look).unwrap().unwrap()
         };
         assert_eq!(seen(&first), (Some(b"old".to_vec()), applied));
-        begin_state(&second, &copy).unwrap();
+        create_from_checkpoint(&second, &copy).unwrap();
         let state = open(&second);
         assert_eq!((state.state_hash().unwrap(), state.installed()), (hash, None));
         state.write(vec![put(b"new")], &Applied::default()).unwrap();

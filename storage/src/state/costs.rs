@@ -4,9 +4,9 @@
 //! Cost is measured as the number of keys that RocksDB compares on the test's thread.
 
 use quorate_state_machine::{
-    Ask, Caller, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EntryMeta, Envelope, ListThreads, Memory,
-    Mentions, NewMessage, Overlay, Query, RaiseVersion, RoomKind, SendMessages, Seq, SpaceId, VERSION_MAX, apply,
-    journal, purges, query,
+    Caller, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EntryMeta, Envelope, ListThreads, Memory,
+    Mentions, NewMessage, Overlay, Query, RaiseVersion, RoomKind, SendMessages, Seq, SpaceId, TypedQuery, VERSION_MAX,
+    apply, journal, purges, query,
 };
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -59,7 +59,7 @@ impl Store {
         }));
     }
 
-    fn ask<Q: Ask>(&self, question: Q) -> Q::Answer {
+    fn ask<Q: TypedQuery>(&self, question: Q) -> Q::Answer {
         let mut asked = Query {
             space: SpaceId::MAIN,
             caller: Caller::Root,
@@ -139,7 +139,7 @@ fn assert_flat(size: usize, mut step: impl FnMut(usize)) {
 }
 
 #[test]
-fn a_queue_costs_the_same_however_much_has_left_it() {
+fn a_queue_costs_the_same_however_many_rows_were_deleted() {
     for (reverse, length) in [(false, 0), (false, 20), (true, 0), (true, 20)] {
         let store = Store::new();
         let place = |number: usize| if reverse { 99_999 - number } else { number };

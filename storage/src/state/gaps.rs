@@ -22,7 +22,7 @@ pub(super) const TOMBSTONES_MIN: u64 = 32;
 /// dropped.
 const GAPS_MAX: usize = 4096;
 /// The number of tombstones assumed for a range that was deleted as a whole.
-const ROWS_OF_A_RANGE: u64 = 8 * TOMBSTONES_MIN;
+const TOMBSTONES_PER_RANGE: u64 = 8 * TOMBSTONES_MIN;
 
 #[derive(Default)]
 pub(super) struct Gaps {
@@ -54,20 +54,20 @@ struct Gap {
 impl Gaps {
     /// Updates the gaps for `changes`. The single writer must call this before it writes them. Snapshots from
     /// `snapshot` on will contain the changes.
-    pub(super) fn will_change(&self, changes: &[Change], snapshot: u64) {
+    pub(super) fn before_write(&self, changes: &[Change], snapshot: u64) {
         let mut table = self.write();
         table.written = snapshot;
         for change in changes {
             match change {
                 Change::Put { key, .. } => table.split(key),
-                Change::DeleteRange { from, to } => table.add(from, to, ROWS_OF_A_RANGE, snapshot),
+                Change::DeleteRange { from, to } => table.add(from, to, TOMBSTONES_PER_RANGE, snapshot),
                 Change::Delete { .. } => {}
             }
         }
     }
 
     /// Records that a scan of `snapshot` passed `tombstones` tombstones between `from` and `to`, and found no row.
-    pub(super) fn found_empty(&self, from: &[u8], to: &[u8], tombstones: u64, snapshot: u64) {
+    pub(super) fn record_gap(&self, from: &[u8], to: &[u8], tombstones: u64, snapshot: u64) {
         self.write().add(from, to, tombstones, snapshot);
     }
 
@@ -200,33 +200,33 @@ mod tests {
     #[test]
     fn a_gap_serves_later_snapshots_and_is_split_by_a_row() {
         let gaps = Gaps::default();
-        gaps.found_empty(b"c", b"m", 1000, 5);
+        gaps.record_gap(b"c", b"m", 1000, 5);
         assert_eq!(usable(&gaps, 5), ["c..m"]);
         assert!(usable(&gaps, 4).is_empty());
-        gaps.will_change(&[put("f", ""), put("m", "")], 6);
+        gaps.before_write(&[put("f", ""), put("m", "")], 6);
         assert_eq!(usable(&gaps, 7), ["c..f", "f\\x00..m"]);
     }
 
     #[test]
     fn a_scan_that_a_write_has_overtaken_needs_a_second_one() {
         let gaps = Gaps::default();
-        gaps.will_change(&[put("x", "")], 6);
-        gaps.found_empty(b"c", b"m", 1000, 5);
-        gaps.found_empty(b"c", b"m", 1000, 5);
+        gaps.before_write(&[put("x", "")], 6);
+        gaps.record_gap(b"c", b"m", 1000, 5);
+        gaps.record_gap(b"c", b"m", 1000, 5);
         assert!(usable(&gaps, 9).is_empty());
         // A write also happens during the second scan. The gap was already split by every write that the scan could not
         // see.
-        gaps.will_change(&[put("f", "")], 7);
-        gaps.found_empty(b"c", b"m", 1000, 6);
+        gaps.before_write(&[put("f", "")], 7);
+        gaps.record_gap(b"c", b"m", 1000, 6);
         assert_eq!(usable(&gaps, 7), ["c..f", "f\\x00..m"]);
     }
 
     #[test]
     fn a_full_table_keeps_the_gaps_that_save_most() {
         let gaps = Gaps::default();
-        gaps.found_empty(b"b", b"c", 1 << 20, 1);
+        gaps.record_gap(b"b", b"c", 1 << 20, 1);
         for n in 0..3 * GAPS_MAX {
-            gaps.found_empty(format!("d{n:05}a").as_bytes(), format!("d{n:05}b").as_bytes(), 40, 1);
+            gaps.record_gap(format!("d{n:05}a").as_bytes(), format!("d{n:05}b").as_bytes(), 40, 1);
         }
         let left = usable(&gaps, 1);
         assert!(left.len() <= GAPS_MAX && left[0] == "b..c");

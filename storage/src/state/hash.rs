@@ -7,7 +7,7 @@ use quorate_state_machine::Fatal;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Computes the hash of the state as it was when this value was created. Calling or dropping it releases the snapshot.
-pub type HashLater = Box<dyn FnOnce() -> Result<u128, Fatal> + Send>;
+pub type DeferredHash = Box<dyn FnOnce() -> Result<u128, Fatal> + Send>;
 
 /// The hasher for [`super::StateStore::state_hash`]. Rows must be added in ascending key order.
 pub(super) struct StateHash(Xxh3);
@@ -31,15 +31,15 @@ impl StateHash {
 }
 
 /// The result of the thread of [`on_thread`]. `None` if the hash was not requested.
-pub(super) type Hashed = Option<Result<u128, Fatal>>;
+pub(super) type HashResult = Option<Result<u128, Fatal>>;
 
-/// Runs `work` on a new thread until it calls [`Moment::wait`], and lets it continue when the hash is requested. A
+/// Runs `work` on a new thread until it calls [`HashRequest::wait`], and lets it continue when the hash is requested. A
 /// RocksDB snapshot borrows its database, so it cannot be returned or stored next to the database without unsafe code.
 /// On a thread's stack it can live as long as needed.
-pub(super) fn on_thread(work: impl FnOnce(&Moment) -> Hashed + Send + 'static) -> HashLater {
+pub(super) fn on_thread(work: impl FnOnce(&HashRequest) -> HashResult + Send + 'static) -> DeferredHash {
     let (taken_by, taken) = channel();
     let (want, wanted) = channel();
-    let moment = Moment {
+    let moment = HashRequest {
         taken: taken_by,
         wanted,
     };
@@ -54,7 +54,7 @@ pub(super) fn on_thread(work: impl FnOnce(&Moment) -> Hashed + Send + 'static) -
     };
     // This fails if the thread has panicked. Joining the thread reports that later.
     let _ = taken.recv();
-    let waiting = Waiting {
+    let waiting = HashThread {
         want: Some(want),
         thread: Some(thread),
     };
@@ -62,12 +62,12 @@ pub(super) fn on_thread(work: impl FnOnce(&Moment) -> Hashed + Send + 'static) -
 }
 
 /// The hashing thread's side of the two channels.
-pub(super) struct Moment {
+pub(super) struct HashRequest {
     taken: Sender<()>,
     wanted: Receiver<()>,
 }
 
-impl Moment {
+impl HashRequest {
     /// Reports that the snapshot is taken, then waits for the request. Returns `false` if the hash is not needed.
     pub(super) fn wait(&self) -> bool {
         self.taken.send(()).is_ok() && self.wanted.recv().is_ok()
@@ -75,12 +75,12 @@ impl Moment {
 }
 
 /// Stops the hashing thread when dropped, so that the thread releases the database.
-struct Waiting {
+struct HashThread {
     want: Option<Sender<()>>,
-    thread: Option<JoinHandle<Hashed>>,
+    thread: Option<JoinHandle<HashResult>>,
 }
 
-impl Waiting {
+impl HashThread {
     fn hash(mut self) -> Result<u128, Fatal> {
         if let Some(want) = &self.want {
             // This fails if the thread has panicked, which the join below reports.
@@ -93,7 +93,7 @@ impl Waiting {
     }
 }
 
-impl Drop for Waiting {
+impl Drop for HashThread {
     fn drop(&mut self) {
         drop(self.want.take());
         if let Some(thread) = self.thread.take() {

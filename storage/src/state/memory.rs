@@ -9,13 +9,13 @@ use quorate_state_machine::view::Visitor;
 use quorate_state_machine::{Change, Fatal, View};
 
 use super::hash::StateHash;
-use super::{Applied, HashLater, StateStore, USER_KEYS_FROM, applied, refuse_reserved};
+use super::{Applied, DeferredHash, StateStore, USER_KEYS_FROM, applied, refuse_reserved};
 use crate::log::LogId;
 use crate::small_file;
 
 /// The number of unsynced writes after which the state syncs itself, as RocksDB does when a memtable is full. This
-/// bounds `Inner::journal`.
-const JOURNAL_WRITES_MAX: usize = 4096;
+/// bounds `Inner::unsynced`.
+const UNSYNCED_WRITES_MAX: usize = 4096;
 
 /// The name of a checkpoint's only file.
 const FILE: &str = "state";
@@ -51,12 +51,12 @@ struct Inner {
     readable: Image,
     durable: Image,
     /// The writes that are in `readable` but not yet in `durable`.
-    journal: Vec<(Vec<Change>, Applied)>,
+    unsynced: Vec<(Vec<Change>, Applied)>,
 }
 
 impl Inner {
     fn sync(&mut self) {
-        for (changes, applied) in self.journal.drain(..) {
+        for (changes, applied) in self.unsynced.drain(..) {
             self.durable.apply(changes, applied);
         }
     }
@@ -82,70 +82,70 @@ impl MemoryState {
 
     /// Returns the number of unsynced writes, which a crash may lose.
     pub fn unsynced(&self) -> usize {
-        self.shared().journal.len()
+        self.read_lock().unsynced.len()
     }
 
     /// Like `crash`, but the first `writes` unsynced writes survive.
     pub fn crash_keeping(&self, writes: usize) -> MemoryState {
-        let mut durable = self.shared().durable.clone();
-        for (changes, applied) in self.shared().journal.iter().take(writes) {
+        let mut durable = self.read_lock().durable.clone();
+        for (changes, applied) in self.read_lock().unsynced.iter().take(writes) {
             durable.apply(changes.clone(), applied.clone());
         }
         let inner = Inner {
             readable: durable.clone(),
             durable,
-            journal: Vec::new(),
+            unsynced: Vec::new(),
         };
         MemoryState {
             inner: Arc::new(RwLock::new(inner)),
         }
     }
 
-    fn shared(&self) -> RwLockReadGuard<'_, Inner> {
+    fn read_lock(&self) -> RwLockReadGuard<'_, Inner> {
         self.inner.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn alone(&self) -> RwLockWriteGuard<'_, Inner> {
+    fn write_lock(&self) -> RwLockWriteGuard<'_, Inner> {
         self.inner.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl StateStore for MemoryState {
     fn read<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
-        f(&self.shared().readable)
+        f(&self.read_lock().readable)
     }
 
     fn applied(&self) -> Result<Applied, Fatal> {
-        Ok(self.shared().readable.applied.clone())
+        Ok(self.read_lock().readable.applied.clone())
     }
 
     fn installed(&self) -> Option<LogId> {
-        self.shared().readable.installed
+        self.read_lock().readable.installed
     }
 
     fn write(&self, changes: Vec<Change>, applied: &Applied) -> Result<(), Fatal> {
         refuse_reserved(&changes)?;
-        let mut inner = self.alone();
+        let mut inner = self.write_lock();
         inner.readable.apply(changes.clone(), applied.clone());
-        inner.journal.push((changes, applied.clone()));
-        if inner.journal.len() > JOURNAL_WRITES_MAX {
+        inner.unsynced.push((changes, applied.clone()));
+        if inner.unsynced.len() > UNSYNCED_WRITES_MAX {
             inner.sync();
         }
         Ok(())
     }
 
     fn sync(&self) -> Result<(), Fatal> {
-        self.alone().sync();
+        self.write_lock().sync();
         Ok(())
     }
 
     fn durable(&self) -> Option<LogId> {
-        self.shared().durable.applied.last
+        self.read_lock().durable.applied.last
     }
 
     fn checkpoint(&self, dir: &Path) -> Result<Applied, Fatal> {
-        self.alone().sync();
-        let image = self.shared().readable.clone();
+        self.write_lock().sync();
+        let image = self.read_lock().readable.clone();
         save(dir, &image).map_err(|error| Fatal::Io(format!("checkpoint to {}: {error}", dir.display())))?;
         Ok(image.applied)
     }
@@ -155,16 +155,16 @@ impl StateStore for MemoryState {
         image.installed = image.applied.last;
         small_file::remove_tree(dir).map_err(|error| Fatal::Io(error.to_string()))?;
         let applied = image.applied.clone();
-        *self.alone() = Inner {
+        *self.write_lock() = Inner {
             readable: image.clone(),
             durable: image,
-            journal: Vec::new(),
+            unsynced: Vec::new(),
         };
         Ok(applied)
     }
 
-    fn hash_later(&self) -> HashLater {
-        let rows = self.shared().readable.rows.clone();
+    fn hash_later(&self) -> DeferredHash {
+        let rows = self.read_lock().readable.rows.clone();
         Box::new(move || {
             let mut hash = StateHash::new();
             rows.iter().for_each(|(key, value)| hash.add(key, value));

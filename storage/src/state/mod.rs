@@ -29,8 +29,8 @@ use std::path::Path;
 use bincode::{Decode, Encode};
 use quorate_state_machine::{Change, Fatal, View};
 
-pub use at_rest::{begin_state, copy_state, look_at_copy, look_at_state};
-pub use hash::HashLater;
+pub use at_rest::{copy_state, create_from_checkpoint, inspect_checkpoint, inspect_state};
+pub use hash::DeferredHash;
 pub use memory::MemoryState;
 pub use options::{BLOCK_CACHE_BYTES, StateOptions, StateStats};
 pub use rocks::RocksState;
@@ -48,10 +48,10 @@ pub struct Applied {
 /// The key prefix that is reserved for the store itself. Every key of the state machine begins with its four-byte
 /// space, and spaces count from 1. Keys in space 0 are hidden from views, excluded from the hash, and cannot be
 /// changed.
-const OWN_SPACE: [u8; 4] = [0, 0, 0, 0];
+const RESERVED_SPACE: [u8; 4] = [0, 0, 0, 0];
 
 /// The name prefixes of files that RocksDB recreates whenever it opens a directory: its lock and its text logs.
-const SCRATCH: [&str; 2] = ["LOCK", "LOG"];
+const RECREATED_FILES: [&str; 2] = ["LOCK", "LOG"];
 
 /// The smallest key that is visible in a view.
 const USER_KEYS_FROM: &[u8] = &[0, 0, 0, 1];
@@ -103,7 +103,7 @@ pub trait StateStore: Clone + Send + Sync + 'static {
     /// Takes a snapshot, which is cheap, and returns a function that hashes it and may run on any thread. Writes and
     /// installations continue meanwhile. The snapshot's data, including deleted rows and a replaced state, is retained
     /// until the function is called or dropped.
-    fn hash_later(&self) -> HashLater;
+    fn hash_later(&self) -> DeferredHash;
 
     /// Frees the disk space of deleted ranges without waiting for the store's own schedule. This is slow: call it
     /// occasionally, from a thread that may block. Writes continue meanwhile.

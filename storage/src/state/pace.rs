@@ -24,23 +24,23 @@ pub(super) const COMPACT_FROM: u64 = 8;
 /// Pairs of a number of level 0 tables and the ratio of sleep to work that applies below that number. The further
 /// compaction falls behind the writes, the less it sleeps, so it finds its own balance. From the last number on it does
 /// not sleep at all, because RocksDB will soon slow down writes.
-const RESTS: [(u64, u32); 4] = [(11, 7), (14, 3), (17, 2), (20, 1)];
+const SLEEP_RATIOS: [(u64, u32); 4] = [(11, 7), (14, 3), (17, 2), (20, 1)];
 /// The number of level 0 tables at which RocksDB slows down writes. At `STOP_AT` it stops them.
 pub(super) const SLOW_DOWN_FROM: u64 = 28;
 pub(super) const STOP_AT: u64 = 44;
 
 /// After this time without reads or writes, the node counts as idle and compactions do not sleep.
-const QUIET: Duration = Duration::from_millis(100);
+const IDLE_AFTER: Duration = Duration::from_millis(100);
 /// The minimum working time between two sleeps. It is long compared to a context switch, and short compared to the
 /// fsync and round trip that a request waits for anyway.
-const WORK: Duration = Duration::from_millis(1);
-/// The maximum sleep. Work only takes much longer than [`WORK`] when the thread was stalled, and that needs no
+const WORK_MIN: Duration = Duration::from_millis(1);
+/// The maximum sleep. Work only takes much longer than [`WORK_MIN`] when the thread was stalled, and that needs no
 /// compensation.
-const REST_MAX: Duration = Duration::from_millis(20);
-/// The clock is read after this many rows, or after `BYTES_BETWEEN_LOOKS` bytes. Either takes a few tenths of a
+const SLEEP_MAX: Duration = Duration::from_millis(20);
+/// The clock is read after this many rows, or after `BYTES_PER_CLOCK_CHECK` bytes. Either takes a few tenths of a
 /// millisecond. Reading the clock for every row would cost more than some rows do.
-const ROWS_BETWEEN_LOOKS: usize = 128;
-const BYTES_BETWEEN_LOOKS: usize = 64 << 10;
+const ROWS_PER_CLOCK_CHECK: usize = 128;
+const BYTES_PER_CLOCK_CHECK: usize = 64 << 10;
 
 /// The current load on the state, as reported by readers and writers.
 #[derive(Debug)]
@@ -48,8 +48,8 @@ pub(super) struct Load {
     began: Instant,
     /// The time of the last read or write, since `began`.
     last_use_us: AtomicU64,
-    /// The number of level 0 tables, refreshed by a read or write at most once per [`QUIET`].
-    young_tables: AtomicU64,
+    /// The number of level 0 tables, refreshed by a read or write at most once per [`IDLE_AFTER`].
+    level0_tables: AtomicU64,
     counted_us: AtomicU64,
     /// The number of callers that are waiting for a compaction.
     waiters: AtomicUsize,
@@ -61,7 +61,7 @@ impl Load {
             began: Instant::now(),
             // The state starts out as if it had not been used.
             last_use_us: AtomicU64::new(0),
-            young_tables: AtomicU64::new(0),
+            level0_tables: AtomicU64::new(0),
             counted_us: AtomicU64::new(0),
             waiters: AtomicUsize::new(0),
         })
@@ -69,20 +69,20 @@ impl Load {
 
     /// Disables sleeping until the returned guard is dropped. Used while a caller waits for compactions to free disk
     /// space.
-    pub(super) fn hurry(&self) -> Hurry<'_> {
+    pub(super) fn unthrottle(&self) -> Unthrottled<'_> {
         self.waiters.fetch_add(1, Ordering::Relaxed);
-        Hurry(self)
+        Unthrottled(self)
     }
 
     /// Records a read or write. Counting the tables takes a RocksDB lock, so `young_tables` is only called
     /// occasionally.
-    pub(super) fn used(&self, young_tables: impl FnOnce() -> u64) {
+    pub(super) fn record_use(&self, young_tables: impl FnOnce() -> u64) {
         let now_us = self.us_at(Instant::now());
         self.last_use_us.store(now_us, Ordering::Relaxed);
         let counted_us = self.counted_us.load(Ordering::Relaxed);
-        if now_us.saturating_sub(counted_us) >= QUIET.as_micros() as u64 {
+        if now_us.saturating_sub(counted_us) >= IDLE_AFTER.as_micros() as u64 {
             self.counted_us.store(now_us, Ordering::Relaxed);
-            self.young_tables.store(young_tables(), Ordering::Relaxed);
+            self.level0_tables.store(young_tables(), Ordering::Relaxed);
         }
     }
 
@@ -92,13 +92,13 @@ impl Load {
     }
 
     /// Returns the current ratio of sleep to work.
-    fn rest(&self, now: Instant) -> u32 {
+    fn sleep_ratio(&self, now: Instant) -> u32 {
         let quiet_us = self.us_at(now).saturating_sub(self.last_use_us.load(Ordering::Relaxed));
-        if quiet_us > QUIET.as_micros() as u64 || self.waiters.load(Ordering::Relaxed) > 0 {
+        if quiet_us > IDLE_AFTER.as_micros() as u64 || self.waiters.load(Ordering::Relaxed) > 0 {
             return 0;
         }
-        let young_tables = self.young_tables.load(Ordering::Relaxed);
-        let rest = RESTS.iter().find(|(fewer_than, _)| young_tables < *fewer_than);
+        let young_tables = self.level0_tables.load(Ordering::Relaxed);
+        let rest = SLEEP_RATIOS.iter().find(|(fewer_than, _)| young_tables < *fewer_than);
         rest.map_or(0, |(_, rest)| *rest)
     }
 
@@ -107,23 +107,23 @@ impl Load {
     }
 }
 
-/// See [`Load::hurry`].
-pub(super) struct Hurry<'a>(&'a Load);
+/// See [`Load::unthrottle`].
+pub(super) struct Unthrottled<'a>(&'a Load);
 
-impl Drop for Hurry<'_> {
+impl Drop for Unthrottled<'_> {
     fn drop(&mut self) {
         self.0.waiters.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-/// Creates a [`Paced`] filter for each compaction.
-pub(super) struct Pace(pub(super) Arc<Load>);
+/// Creates a [`ThrottleFilter`] filter for each compaction.
+pub(super) struct ThrottleFactory(pub(super) Arc<Load>);
 
-impl CompactionFilterFactory for Pace {
-    type Filter = Paced;
+impl CompactionFilterFactory for ThrottleFactory {
+    type Filter = ThrottleFilter;
 
-    fn create(&mut self, _: CompactionFilterContext) -> Paced {
-        Paced {
+    fn create(&mut self, _: CompactionFilterContext) -> ThrottleFilter {
+        ThrottleFilter {
             load: self.0.clone(),
             rows: 0,
             bytes: 0,
@@ -137,7 +137,7 @@ impl CompactionFilterFactory for Pace {
 }
 
 /// The filter that throttles one compaction.
-pub(super) struct Paced {
+pub(super) struct ThrottleFilter {
     load: Arc<Load>,
     /// The rows processed since the clock was last read.
     rows: usize,
@@ -145,21 +145,21 @@ pub(super) struct Paced {
     worked_since: Instant,
 }
 
-impl Paced {
+impl ThrottleFilter {
     /// Returns how long to sleep, or `None` if the filter has not worked long enough yet.
-    fn due(&self, now: Instant) -> Option<Duration> {
+    fn sleep_time(&self, now: Instant) -> Option<Duration> {
         let worked = now.duration_since(self.worked_since);
-        (worked >= WORK).then(|| (worked * self.load.rest(now)).min(REST_MAX))
+        (worked >= WORK_MIN).then(|| (worked * self.load.sleep_ratio(now)).min(SLEEP_MAX))
     }
 }
 
-impl CompactionFilter for Paced {
+impl CompactionFilter for ThrottleFilter {
     fn filter(&mut self, _level: u32, key: &[u8], value: &[u8]) -> Decision {
         self.rows += 1;
         self.bytes += key.len() + value.len();
-        if self.rows >= ROWS_BETWEEN_LOOKS || self.bytes >= BYTES_BETWEEN_LOOKS {
+        if self.rows >= ROWS_PER_CLOCK_CHECK || self.bytes >= BYTES_PER_CLOCK_CHECK {
             (self.rows, self.bytes) = (0, 0);
-            if let Some(rest) = self.due(Instant::now()) {
+            if let Some(rest) = self.sleep_time(Instant::now()) {
                 std::thread::sleep(rest);
                 self.worked_since = Instant::now();
             }
@@ -179,14 +179,14 @@ mod tests {
     /// Returns a `Load` with `young_tables` level 0 tables, and the time of its last use.
     fn load(young_tables: u64) -> (Arc<Load>, Instant) {
         let load = Load::new();
-        load.young_tables.store(young_tables, Ordering::Relaxed);
+        load.level0_tables.store(young_tables, Ordering::Relaxed);
         let now = load.began + Duration::from_secs(5);
         load.last_use_us.store(load.us_at(now), Ordering::Relaxed);
         (load, now)
     }
 
-    fn paced(load: &Arc<Load>, worked_since: Instant) -> Paced {
-        let mut paced = Pace(load.clone()).create(CompactionFilterContext {
+    fn paced(load: &Arc<Load>, worked_since: Instant) -> ThrottleFilter {
+        let mut paced = ThrottleFactory(load.clone()).create(CompactionFilterContext {
             is_full_compaction: false,
             is_manual_compaction: false,
         });
@@ -195,11 +195,11 @@ mod tests {
     }
 
     #[test]
-    fn the_further_it_falls_behind_the_less_it_rests_and_not_at_all_before_writes_are_slowed_down() {
+    fn compaction_sleeps_less_as_it_falls_behind() {
         let rests: Vec<u32> = (0..SLOW_DOWN_FROM)
             .map(|tables| {
                 let (load, now) = load(tables);
-                load.rest(now)
+                load.sleep_ratio(now)
             })
             .collect();
         assert!(rests.is_sorted_by(|before, after| before >= after), "{rests:?}");
@@ -208,49 +208,49 @@ mod tests {
     }
 
     #[test]
-    fn when_nobody_comes_it_does_not_rest() {
+    fn an_idle_state_is_not_throttled() {
         let (load, now) = load(COMPACT_FROM);
-        assert_eq!(load.rest(now + QUIET), 7);
-        assert_eq!(load.rest(now + QUIET + Duration::from_millis(1)), 0);
-        assert_eq!(Load::new().rest(now), 0, "no sleep before the first use");
+        assert_eq!(load.sleep_ratio(now + IDLE_AFTER), 7);
+        assert_eq!(load.sleep_ratio(now + IDLE_AFTER + Duration::from_millis(1)), 0);
+        assert_eq!(Load::new().sleep_ratio(now), 0, "no sleep before the first use");
     }
 
     #[test]
-    fn it_rests_in_proportion_to_its_work_and_not_for_long() {
+    fn sleep_is_proportional_to_work_and_bounded() {
         let (load, now) = load(COMPACT_FROM);
-        let rest_after = |work: Duration| paced(&load, now - work).due(now);
-        assert_eq!(rest_after(WORK - Duration::from_micros(1)), None);
-        assert_eq!(rest_after(WORK), Some(7 * WORK));
-        assert_eq!(rest_after(2 * WORK), Some(14 * WORK));
-        assert_eq!(rest_after(Duration::from_secs(2)), Some(REST_MAX));
+        let rest_after = |work: Duration| paced(&load, now - work).sleep_time(now);
+        assert_eq!(rest_after(WORK_MIN - Duration::from_micros(1)), None);
+        assert_eq!(rest_after(WORK_MIN), Some(7 * WORK_MIN));
+        assert_eq!(rest_after(2 * WORK_MIN), Some(14 * WORK_MIN));
+        assert_eq!(rest_after(Duration::from_secs(2)), Some(SLEEP_MAX));
     }
 
     #[test]
-    fn while_somebody_waits_for_it_it_does_not_rest() {
+    fn an_awaited_compaction_is_not_throttled() {
         let (load, now) = load(COMPACT_FROM);
-        let (one, other) = (load.hurry(), load.hurry());
-        assert_eq!(load.rest(now), 0);
+        let (one, other) = (load.unthrottle(), load.unthrottle());
+        assert_eq!(load.sleep_ratio(now), 0);
         drop(one);
-        assert_eq!(load.rest(now), 0);
+        assert_eq!(load.sleep_ratio(now), 0);
         drop(other);
-        assert_eq!(load.rest(now), 7);
+        assert_eq!(load.sleep_ratio(now), 7);
     }
 
     #[test]
-    fn large_rows_and_many_rows_make_it_look_at_the_clock() {
+    fn large_rows_and_many_rows_trigger_a_clock_check() {
         let (load, _) = load(COMPACT_FROM);
         load.last_use_us.store(u64::MAX, Ordering::Relaxed);
-        for (rows, value) in [(ROWS_BETWEEN_LOOKS, &[][..]), (1, &[0; BYTES_BETWEEN_LOOKS])] {
+        for (rows, value) in [(ROWS_PER_CLOCK_CHECK, &[][..]), (1, &[0; BYTES_PER_CLOCK_CHECK])] {
             let mut paced = paced(
                 &load,
-                Instant::now().checked_sub(WORK).expect("the uptime is long enough"),
+                Instant::now().checked_sub(WORK_MIN).expect("the uptime is long enough"),
             );
             let before = paced.worked_since;
             for row in 1..=rows {
                 assert_eq!(paced.worked_since, before, "row {row}");
                 assert!(matches!(paced.filter(1, &[], value), Decision::Keep));
             }
-            assert!(paced.worked_since >= before + 8 * WORK, "it has slept");
+            assert!(paced.worked_since >= before + 8 * WORK_MIN, "it has slept");
         }
     }
 
@@ -258,17 +258,17 @@ mod tests {
     fn tables_are_counted_now_and_then() {
         let load = Load::new();
         load.counted_us.store(load.us_at(Instant::now()), Ordering::Relaxed);
-        load.used(|| unreachable!("counted a moment ago"));
+        load.record_use(|| unreachable!("counted a moment ago"));
         load.counted_us.store(0, Ordering::Relaxed);
         let long_ago = load
             .began
-            .checked_sub(2 * QUIET)
+            .checked_sub(2 * IDLE_AFTER)
             .expect("the uptime is long enough");
         let load = Load {
             began: long_ago,
             ..Arc::into_inner(load).unwrap()
         };
-        load.used(|| 9);
-        assert_eq!(load.young_tables.load(Ordering::Relaxed), 9);
+        load.record_use(|| 9);
+        assert_eq!(load.level0_tables.load(Ordering::Relaxed), 9);
     }
 }

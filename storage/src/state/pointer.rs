@@ -59,7 +59,7 @@ impl Pointer {
 
     /// Returns whether `state_dir` must have had a pointer. The first generation is created before the pointer, and all
     /// others after it.
-    pub(super) fn has_been(state_dir: &Path) -> io::Result<bool> {
+    pub(super) fn must_have_existed(state_dir: &Path) -> io::Result<bool> {
         for entry in std::fs::read_dir(state_dir)? {
             let path = entry?.path();
             if is_generation(&path) && path != Self::FIRST.dir(state_dir) {

@@ -23,10 +23,10 @@ const OVERHEAD_BYTES: usize = 160;
 const ROW_BYTES_MAX: usize = 2048;
 /// The number of key hash buckets, which take half a MiB. An unchanged row is looked up again after another key in its
 /// bucket changes, which happens for one change in this many.
-const HASHES: usize = 1 << 16;
+const HASH_BUCKETS: usize = 1 << 16;
 
 pub(super) struct ReadCache {
-    rows: Cache<Box<[u8]>, Row, Weigh>,
+    rows: Cache<Box<[u8]>, Row, RowWeighter>,
     /// For each key hash, the first snapshot that may contain the last change.
     changed: Box<[AtomicU64]>,
     /// Like `changed`, but for range deletions of any keys. Each one invalidates all cached rows. Only large ranges get
@@ -42,9 +42,9 @@ struct Row {
 }
 
 #[derive(Clone)]
-struct Weigh;
+struct RowWeighter;
 
-impl Weighter<Box<[u8]>, Row> for Weigh {
+impl Weighter<Box<[u8]>, Row> for RowWeighter {
     fn weight(&self, key: &Box<[u8]>, row: &Row) -> u64 {
         (key.len() + row.value.as_ref().map_or(0, |value| value.len()) + OVERHEAD_BYTES) as u64
     }
@@ -53,15 +53,15 @@ impl Weighter<Box<[u8]>, Row> for Weigh {
 impl ReadCache {
     pub(super) fn new() -> Self {
         Self {
-            rows: Cache::with_weighter(ROWS_EXPECTED, BYTES_MAX, Weigh),
-            changed: (0..HASHES).map(|_| AtomicU64::new(0)).collect(),
+            rows: Cache::with_weighter(ROWS_EXPECTED, BYTES_MAX, RowWeighter),
+            changed: (0..HASH_BUCKETS).map(|_| AtomicU64::new(0)).collect(),
             range_deleted: AtomicU64::new(0),
         }
     }
 
     /// Invalidates the rows that `changes` affect. The single writer must call this before it writes them. Snapshots
     /// that contain the changes must have a number of at least `from`, and snapshots without them a lower one.
-    pub(super) fn will_change(&self, changes: &[Change], from: u64) {
+    pub(super) fn invalidate(&self, changes: &[Change], from: u64) {
         for change in changes {
             let changed = match change {
                 Change::Put { key, .. } | Change::Delete { key } => self.changed(key),
@@ -82,7 +82,7 @@ impl ReadCache {
     }
 
     fn changed(&self, key: &[u8]) -> &AtomicU64 {
-        &self.changed[crc32c::crc32c(key) as usize % HASHES]
+        &self.changed[crc32c::crc32c(key) as usize % HASH_BUCKETS]
     }
 }
 
@@ -101,7 +101,7 @@ impl ReadCacheAt<'_> {
     }
 
     /// Caches the result of a lookup in this snapshot.
-    pub(super) fn keep(&self, key: &[u8], value: Option<&[u8]>) {
+    pub(super) fn insert(&self, key: &[u8], value: Option<&[u8]>) {
         // A row that has changed since this snapshot is useless to later readers, and would replace their newer value.
         let bytes = key.len() + value.map_or(0, <[u8]>::len);
         if bytes <= ROW_BYTES_MAX && self.is_unchanged(key, self.snapshot) {
@@ -137,10 +137,10 @@ mod tests {
     }
 
     #[test]
-    fn a_row_is_what_any_snapshot_finds_between_two_changes() {
+    fn a_cached_row_serves_all_snapshots_between_two_changes() {
         let cache = ReadCache::new();
-        cache.will_change(&put(b"a"), 5);
-        cache.at(7).keep(b"a", Some(b"1"));
+        cache.invalidate(&put(b"a"), 5);
+        cache.at(7).insert(b"a", Some(b"1"));
         for snapshot in [5, 6, 7, 9] {
             assert_eq!(
                 value(cache.at(snapshot).get(b"a")),
@@ -149,54 +149,54 @@ mod tests {
             );
         }
         assert_eq!(cache.at(4).get(b"a"), None, "the row had another value then");
-        cache.will_change(&put(b"b"), 10);
+        cache.invalidate(&put(b"b"), 10);
         assert_eq!(value(cache.at(10).get(b"a")), Some(Some(b"1".to_vec())), "another row");
-        cache.will_change(&put(b"a"), 11);
+        cache.invalidate(&put(b"a"), 11);
         for snapshot in [7, 10, 11, 12] {
             assert_eq!(cache.at(snapshot).get(b"a"), None, "{snapshot}");
         }
     }
 
     #[test]
-    fn that_there_is_none_is_known_too() {
+    fn missing_rows_are_cached_too() {
         let cache = ReadCache::new();
-        cache.at(3).keep(b"a", None);
+        cache.at(3).insert(b"a", None);
         assert_eq!(cache.at(4).get(b"a"), Some(None));
-        cache.will_change(&put(b"a"), 5);
+        cache.invalidate(&put(b"a"), 5);
         assert_eq!(cache.at(5).get(b"a"), None);
     }
 
     /// A reader that read a row before a change may try to cache it after the change.
     #[test]
-    fn what_a_late_reader_brings_is_not_taken_for_new() {
+    fn a_stale_row_from_a_late_reader_is_not_cached() {
         let cache = ReadCache::new();
-        cache.will_change(&put(b"a"), 5);
-        cache.at(4).keep(b"a", Some(b"old"));
+        cache.invalidate(&put(b"a"), 5);
+        cache.at(4).insert(b"a", Some(b"old"));
         assert_eq!(cache.at(5).get(b"a"), None);
-        cache.at(5).keep(b"a", Some(b"new"));
-        cache.at(4).keep(b"a", Some(b"old"));
+        cache.at(5).insert(b"a", Some(b"new"));
+        cache.at(4).insert(b"a", Some(b"old"));
         assert_eq!(value(cache.at(6).get(b"a")), Some(Some(b"new".to_vec())));
     }
 
     #[test]
-    fn a_deleted_range_may_be_of_any_row() {
+    fn a_range_deletion_invalidates_all_rows() {
         let cache = ReadCache::new();
-        cache.at(1).keep(b"a", Some(b"1"));
+        cache.at(1).insert(b"a", Some(b"1"));
         let range = Change::DeleteRange {
             from: b"x".to_vec(),
             to: b"y".to_vec(),
         };
-        cache.will_change(&[range], 2);
+        cache.invalidate(&[range], 2);
         assert_eq!(cache.at(2).get(b"a"), None);
     }
 
     #[test]
     fn it_has_a_bound_and_large_rows_stay_out() {
         let cache = ReadCache::new();
-        cache.at(1).keep(b"large", Some(&[0; ROW_BYTES_MAX]));
+        cache.at(1).insert(b"large", Some(&[0; ROW_BYTES_MAX]));
         assert_eq!(cache.at(1).get(b"large"), None);
         for n in 0..10_000_u32 {
-            cache.at(1).keep(&n.to_be_bytes(), Some(&[0; ROW_BYTES_MAX - 4]));
+            cache.at(1).insert(&n.to_be_bytes(), Some(&[0; ROW_BYTES_MAX - 4]));
         }
         assert!(
             (BYTES_MAX / 2..=BYTES_MAX).contains(&cache.bytes()),

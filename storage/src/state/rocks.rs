@@ -30,15 +30,15 @@ use super::read_cache::ReadCache;
 use super::rocks_options::{copy_options, db_options, read_options};
 use super::snapshot_view::SnapshotView;
 use super::{
-    Applied, HashLater, StateOptions, StateStats, StateStore, USER_KEYS_FROM, applied, refuse_reserved, small_ranges,
-    stall,
+    Applied, DeferredHash, StateOptions, StateStats, StateStore, USER_KEYS_FROM, applied, refuse_reserved,
+    small_ranges, stall,
 };
-use crate::aside::aside;
+use crate::blocking::block_in_place;
 use crate::error::{FatalHook, OpenError};
 use crate::framing;
 use crate::log::LogId;
 use crate::small_file;
-use crate::uneven::uneven;
+use crate::uneven::jittered;
 
 /// A handle to the state. Dropping the last handle closes it.
 #[derive(Clone)]
@@ -57,7 +57,7 @@ struct Shared {
     current: RwLock<Arc<Generation>>,
     /// Held during writes and installations, so that no write goes to a generation that is being replaced. There is
     /// only one applier, so it is contended only during an installation.
-    changing: Mutex<()>,
+    write_lock: Mutex<()>,
     failed: AtomicBool,
     on_fatal: FatalHook,
     writes: AtomicU64,
@@ -88,7 +88,7 @@ impl Drop for Generation {
     fn drop(&mut self) {
         if self.removal.replaced.load(Ordering::Acquire) {
             // Run the slow part of closing off the runtime: RocksDB flushes its memtables and stops its compactions.
-            aside(|| self.db.cancel_all_background_work(true));
+            block_in_place(|| self.db.cancel_all_background_work(true));
         }
     }
 }
@@ -96,7 +96,7 @@ impl Drop for Generation {
 impl Drop for Removal {
     fn drop(&mut self) {
         if self.replaced.load(Ordering::Acquire)
-            && let Err(error) = aside(|| small_file::remove_tree(&self.dir))
+            && let Err(error) = block_in_place(|| small_file::remove_tree(&self.dir))
         {
             tracing::warn!(dir = %self.dir.display(), %error, "failed to remove an old state; will retry at startup");
         }
@@ -115,14 +115,14 @@ impl RocksState {
         let block_cache = Cache::new_lru_cache(options.block_cache_bytes);
         let found = Pointer::load(dir)?;
         let pointer = found.unwrap_or(Pointer::FIRST);
-        if found.is_none() && Pointer::has_been(dir).map_err(during("read"))? {
+        if found.is_none() && Pointer::must_have_existed(dir).map_err(during("read"))? {
             return Err(OpenError::corrupt(
                 dir.display().to_string(),
                 "it has generations but no POINTER",
             ));
         }
         let options = StateOptions {
-            write_buffer_bytes: uneven(options.write_buffer_bytes, &mut rand::rng()),
+            write_buffer_bytes: jittered(options.write_buffer_bytes, &mut rand::rng()),
             ..options
         };
         let load = Load::new();
@@ -135,7 +135,7 @@ impl RocksState {
         }
         let db = DB::open(&db_options, &generation_dir).map_err(|error| OpenError::rocks(&generation_dir, error))?;
         if found.is_none() {
-            begin(&db).map_err(|error| OpenError::rocks(&generation_dir, error))?;
+            initialize(&db).map_err(|error| OpenError::rocks(&generation_dir, error))?;
             small_file::sync_tree(dir).map_err(during("sync"))?;
             pointer.save(dir).map_err(during("write the pointer of"))?;
         }
@@ -150,7 +150,7 @@ impl RocksState {
                 block_cache,
                 load,
                 current: RwLock::new(generation),
-                changing: Mutex::new(()),
+                write_lock: Mutex::new(()),
                 failed: AtomicBool::new(false),
                 on_fatal,
                 writes: AtomicU64::new(0),
@@ -200,7 +200,7 @@ impl RocksState {
 impl StateStore for RocksState {
     fn read<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
-        self.shared.load.used(|| current.young_tables());
+        self.shared.load.record_use(|| current.level0_tables());
         f(&SnapshotView::new(
             &current.db,
             &current.gaps,
@@ -210,7 +210,7 @@ impl StateStore for RocksState {
 
     fn read_once<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
-        self.shared.load.used(|| current.young_tables());
+        self.shared.load.record_use(|| current.level0_tables());
         f(&SnapshotView::new(&current.db, &current.gaps, None))
     }
 
@@ -225,21 +225,21 @@ impl StateStore for RocksState {
     fn write(&self, mut changes: Vec<Change>, applied: &Applied) -> Result<(), Fatal> {
         self.refuse_after_failure()?;
         refuse_reserved(&changes)?;
-        let changing = self.shared.changing.lock().unwrap_or_else(PoisonError::into_inner);
+        let changing = self.shared.write_lock.lock().unwrap_or_else(PoisonError::into_inner);
         let current = self.current();
         let ranges = deleted_ranges(&changes);
         if !ranges.is_empty() {
             let state = SnapshotView::new(&current.db, &current.gaps, None);
-            changes = aside(|| small_ranges::replace(&state, changes))?;
+            changes = block_in_place(|| small_ranges::replace(&state, changes))?;
         }
         // A snapshot's number is the sequence number of the last write before it.
         let next = current.db.latest_sequence_number() + 1;
-        current.read_cache.will_change(&changes, next);
-        current.gaps.will_change(&changes, next);
+        current.read_cache.invalidate(&changes, next);
+        current.gaps.before_write(&changes, next);
         stall::write(&current.db, || batch_of(&changes, applied)).map_err(|error| self.fail("write", &error))?;
         current.remember_deleted(ranges);
         drop(changing);
-        self.shared.load.used(|| current.young_tables());
+        self.shared.load.record_use(|| current.level0_tables());
         self.shared.writes.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
@@ -272,7 +272,7 @@ impl StateStore for RocksState {
         // least all writes so far.
         checkpoint.create_checkpoint(&partial).map_err(|error| failed(&error))?;
         // The checkpoint may also contain later writes, so read from it how far it is applied.
-        let applied = read_copy(&partial).map_err(|error| failed(&error))?;
+        let applied = read_checkpoint_applied(&partial).map_err(|error| failed(&error))?;
         small_file::sync_tree_except(&partial, is_table_in_use).map_err(|error| failed(&error))?;
         std::fs::rename(&partial, dir).map_err(|error| failed(&error))?;
         small_file::sync_dir(dir.parent().unwrap_or(Path::new("."))).map_err(|error| failed(&error))?;
@@ -286,10 +286,10 @@ impl StateStore for RocksState {
         let failed = |error: &dyn std::fmt::Display| Fatal::Io(format!("install {}: {error}", dir.display()));
         let state_dir = &self.shared.state_dir;
         // Validate the checkpoint first, so that an invalid directory is left untouched.
-        let applied = read_copy(dir).map_err(|error| failed(&error))?;
+        let applied = read_checkpoint_applied(dir).map_err(|error| failed(&error))?;
         small_file::sync_tree(dir).map_err(|error| failed(&error))?;
 
-        let _changing = self.shared.changing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _changing = self.shared.write_lock.lock().unwrap_or_else(PoisonError::into_inner);
         let old = self.current();
         let pointer = Pointer {
             generation: old.pointer.generation + 1,
@@ -315,7 +315,7 @@ impl StateStore for RocksState {
         Ok(applied)
     }
 
-    fn hash_later(&self) -> HashLater {
+    fn hash_later(&self) -> DeferredHash {
         let current = self.current();
         hash::on_thread(move |moment| {
             let snapshot = current.db.snapshot();
@@ -325,7 +325,7 @@ impl StateStore for RocksState {
 
     fn reclaim(&self) -> Result<(), Fatal> {
         self.refuse_after_failure()?;
-        let _hurry = self.shared.load.hurry();
+        let _hurry = self.shared.load.unthrottle();
         self.current().reclaim();
         self.refuse_after_failure()
     }
@@ -393,7 +393,7 @@ impl Generation {
         *durable = upto.max(*durable);
     }
 
-    fn young_tables(&self) -> u64 {
+    fn level0_tables(&self) -> u64 {
         let found = self.db.property_value("rocksdb.num-files-at-level0").ok().flatten();
         found.and_then(|number| number.parse().ok()).unwrap_or(0)
     }
@@ -428,7 +428,7 @@ impl Generation {
 }
 
 /// Initializes a new state with an empty `Applied`, so that a state without one can be recognized as damaged.
-fn begin(db: &DB) -> Result<(), rocksdb::Error> {
+fn initialize(db: &DB) -> Result<(), rocksdb::Error> {
     if db.get(applied::KEY)?.is_none() {
         stall::write(db, || batch_of(&[], &Applied::default()))?;
     }
@@ -470,7 +470,7 @@ fn batch_of(changes: &[Change], applied: &Applied) -> WriteBatch {
 
 /// Returns how far the checkpoint in `dir` is applied. A checkpoint keeps all its data in tables, so it is opened
 /// read-only and not modified.
-fn read_copy(dir: &Path) -> Result<Applied, Fatal> {
+fn read_checkpoint_applied(dir: &Path) -> Result<Applied, Fatal> {
     let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| fatal(&error))?;
     read_applied(&db)
 }

@@ -10,7 +10,7 @@ use nix::sys::resource::{Resource, getrlimit};
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, Options, ReadOptions};
 
 use super::StateOptions;
-use super::pace::{self, Load, Pace};
+use super::pace::{self, Load, ThrottleFactory};
 use crate::small_file;
 
 /// A memtable with this many range tombstones is flushed early, because each new one makes the next read sort all of
@@ -51,7 +51,7 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_write_buffer_size(options.write_buffer_bytes);
     // Copying each table into the page cache costs more CPU time than building it. Most of a table is never read during
     // its lifetime, and the rest enters the page cache when it is read.
-    db.set_use_direct_io_for_flush_and_compaction(small_file::takes_direct_io(state_dir));
+    db.set_use_direct_io_for_flush_and_compaction(small_file::supports_direct_io(state_dir));
     // One memtable being filled, one being flushed, and two for a slow disk.
     db.set_max_write_buffer_number(4);
     db.set_max_background_jobs(options.background_jobs);
@@ -59,7 +59,7 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_level_zero_file_num_compaction_trigger(files(pace::COMPACT_FROM));
     db.set_level_zero_slowdown_writes_trigger(files(pace::SLOW_DOWN_FROM));
     db.set_level_zero_stop_writes_trigger(files(pace::STOP_AT));
-    db.set_compaction_filter_factory(Pace(load.clone()));
+    db.set_compaction_filter_factory(ThrottleFactory(load.clone()));
     db.set_max_open_files(open_tables_max());
     // RocksDB counts the size of deleted ranges when it chooses compactions, so deleting a few hundred MiB frees the
     // space soon. Smaller deletions could keep their space forever in a store with few writes. So tables that are a day

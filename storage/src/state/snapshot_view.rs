@@ -1,6 +1,6 @@
 //! The view of the on-disk state that apply and query use.
 //!
-//! Data in memory is read directly. Reads from a file run as blocking work (`aside`), because a node has only one or
+//! Data in memory is read directly. Reads from a file run as blocking work (`block_in_place`), because a node has only one or
 //! two runtime threads and a disk may be slow. Scans skip the [gaps](super::gaps) that deleted rows leave.
 
 use quorate_state_machine::view::{Visitor, successor};
@@ -13,7 +13,7 @@ use super::gaps::{Gaps, TOMBSTONES_MIN};
 use super::read_cache::{ReadCache, ReadCacheAt};
 use super::rocks::fatal;
 use super::rocks_options::read_options;
-use crate::aside::aside;
+use crate::blocking::block_in_place;
 
 /// If a scan skips more gaps than this between two rows, it reports the whole range so that they are merged.
 const JUMPS_MAX: u32 = 2;
@@ -25,7 +25,7 @@ pub(super) struct SnapshotView<'a> {
     options: ReadOptions,
     snapshot: Snapshot<'a>,
     /// The sequence number of `snapshot`.
-    moment: u64,
+    sequence_number: u64,
     gaps: &'a Gaps,
     cache: Option<ReadCacheAt<'a>>,
 }
@@ -45,15 +45,15 @@ struct Scan<'a, 'v> {
 
 impl Scan<'_, '_> {
     /// Returns whether the range passed since `edge` is worth recording as a gap.
-    fn has_passed_much(&self) -> bool {
+    fn is_gap_worth_recording(&self) -> bool {
         self.tombstones >= TOMBSTONES_MIN || self.jumps > JUMPS_MAX
     }
 }
 
-enum Walked {
-    ToTheEnd,
+enum ScanEnd {
+    Finished,
     /// The next rows are not in memory and must be read from disk.
-    ToTheDisk,
+    NeedsDisk,
 }
 
 impl<'a> SnapshotView<'a> {
@@ -64,7 +64,7 @@ impl<'a> SnapshotView<'a> {
             db,
             options: options_at(&snapshot, ReadTier::BlockCache),
             snapshot,
-            moment,
+            sequence_number: moment,
             gaps,
             cache: cache.map(|cache| cache.at(moment)),
         }
@@ -72,7 +72,7 @@ impl<'a> SnapshotView<'a> {
 
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
         match self.db.get_pinned_opt(key, &self.options) {
-            Err(error) if is_on_disk_only(&error) => aside(|| {
+            Err(error) if is_on_disk_only(&error) => block_in_place(|| {
                 let options = options_at(&self.snapshot, ReadTier::All);
                 self.db.get_pinned_opt(key, &options)
             }),
@@ -82,20 +82,20 @@ impl<'a> SnapshotView<'a> {
 
     /// Visits the rows between `from` and `to`.
     fn walk(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8]) -> Result<(), Fatal> {
-        if let Walked::ToTheDisk = self.walk_tier(scan, from, to, ReadTier::BlockCache)? {
-            aside(|| self.walk_tier(scan, from, to, ReadTier::All))?;
+        if let ScanEnd::NeedsDisk = self.walk_tier(scan, from, to, ReadTier::BlockCache)? {
+            block_in_place(|| self.walk_tier(scan, from, to, ReadTier::All))?;
         }
         Ok(())
     }
 
     /// Visits the remaining rows of the scan, as far as they can be read from `tier`.
-    fn walk_tier(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8], tier: ReadTier) -> Result<Walked, Fatal> {
+    fn walk_tier(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8], tier: ReadTier) -> Result<ScanEnd, Fatal> {
         let (from, to) = match scan.reverse {
             false => (from.max(scan.edge.as_slice()), to),
             true => (from, to.min(scan.edge.as_slice())),
         };
         if from >= to {
-            return Ok(Walked::ToTheEnd);
+            return Ok(ScanEnd::Finished);
         }
         let mut options = options_at(&self.snapshot, tier);
         options.set_iterate_lower_bound(from);
@@ -112,12 +112,12 @@ impl<'a> SnapshotView<'a> {
         loop {
             scan.tombstones += tombstones().saturating_sub(before);
             let Some((key, value)) = rows.item() else { break };
-            self.arrive(scan, key);
+            self.advance_edge(scan, key);
             (scan.visit)(key, value)?;
             scan.limit -= 1;
             // Stop before advancing, because the next row may need another block to be read.
             if scan.limit == 0 {
-                return Ok(Walked::ToTheEnd);
+                return Ok(ScanEnd::Finished);
             }
             before = tombstones();
             match scan.reverse {
@@ -126,20 +126,20 @@ impl<'a> SnapshotView<'a> {
             }
         }
         match rows.status() {
-            Ok(()) => Ok(Walked::ToTheEnd),
-            Err(error) if is_on_disk_only(&error) => Ok(Walked::ToTheDisk),
+            Ok(()) => Ok(ScanEnd::Finished),
+            Err(error) if is_on_disk_only(&error) => Ok(ScanEnd::NeedsDisk),
             Err(error) => Err(fatal(&error)),
         }
     }
 
     /// Advances the scan's edge past `key`, and records the empty range before it as a gap if that is worthwhile.
-    fn arrive(&self, scan: &mut Scan<'_, '_>, key: &[u8]) {
-        if scan.has_passed_much() {
+    fn advance_edge(&self, scan: &mut Scan<'_, '_>, key: &[u8]) {
+        if scan.is_gap_worth_recording() {
             let (from, to) = match scan.reverse {
                 false => (scan.edge.clone(), key),
                 true => (successor(key), scan.edge.as_slice()),
             };
-            self.gaps.found_empty(&from, to, scan.tombstones, self.moment);
+            self.gaps.record_gap(&from, to, scan.tombstones, self.sequence_number);
         }
         (scan.tombstones, scan.jumps) = (0, 0);
         scan.edge.clear();
@@ -182,7 +182,7 @@ impl View for SnapshotView<'_> {
         }
         let found = self.find(key).map_err(|error| fatal(&error))?;
         if let Some(cache) = &self.cache {
-            cache.keep(key, found.as_deref());
+            cache.insert(key, found.as_deref());
         }
         show(found.as_deref())
     }
@@ -200,7 +200,7 @@ impl View for SnapshotView<'_> {
         // The range that remains to be scanned.
         let (mut low, mut high) = (from.to_vec(), to.to_vec());
         while low < high && scan.limit > 0 {
-            let Some((start, end)) = self.gaps.nearest(&low, &high, reverse, self.moment) else {
+            let Some((start, end)) = self.gaps.nearest(&low, &high, reverse, self.sequence_number) else {
                 self.walk(&mut scan, &low, &high)?;
                 break;
             };
@@ -213,7 +213,7 @@ impl View for SnapshotView<'_> {
             }
             scan.jumps += 1;
         }
-        if scan.limit > 0 && scan.has_passed_much() {
+        if scan.limit > 0 && scan.is_gap_worth_recording() {
             // Include `from` in the gap. Otherwise a reverse iterator over that one key would step through the deleted
             // ranges below it.
             let (from, to) = if reverse {
@@ -221,7 +221,7 @@ impl View for SnapshotView<'_> {
             } else {
                 (&*scan.edge, to)
             };
-            self.gaps.found_empty(from, to, scan.tombstones, self.moment);
+            self.gaps.record_gap(from, to, scan.tombstones, self.sequence_number);
         }
         Ok(())
     }

@@ -1,17 +1,19 @@
 //! Handles writes that RocksDB stalls because flushes or compactions are behind.
 //!
-//! Writes run on a runtime thread that also serves other tasks. Running every write as blocking work (`aside`) would
+//! Writes run on a runtime thread that also serves other tasks. Running every write as blocking work (`block_in_place`) would
 //! cost two thread wake-ups each, so this is only done for writes that stall.
 
 use rocksdb::{DB, Error, ErrorKind, WriteBatch, WriteOptions};
 
-use crate::aside::aside;
+use crate::blocking::block_in_place;
 
 /// Writes a batch, and waits if RocksDB stalls it. In that case the first attempt changes nothing, and `batch` is
 /// called a second time.
 pub(super) fn write(db: &DB, batch: impl Fn() -> WriteBatch) -> Result<(), Error> {
     match db.write_opt(batch(), &options(true)) {
-        Err(error) if error.kind() == ErrorKind::Incomplete => aside(|| db.write_opt(batch(), &options(false))),
+        Err(error) if error.kind() == ErrorKind::Incomplete => {
+            block_in_place(|| db.write_opt(batch(), &options(false)))
+        }
         written => written,
     }
 }
@@ -39,7 +41,7 @@ mod tests {
 
     /// The write waits for a compaction, which waits for another task on a runtime with one worker.
     #[test]
-    fn others_go_on_while_a_write_waits() {
+    fn other_tasks_run_while_a_write_is_stalled() {
         let dir = tempfile::tempdir().unwrap();
         let (go_on, wait) = mpsc::channel::<()>();
         let wait = Mutex::new(wait);

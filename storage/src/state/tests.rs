@@ -129,7 +129,7 @@ fn scans_keep_their_bounds(state: impl StateStore, _tmp: &Path) {
     assert_eq!(scan(&state, "a", "z", false, 0), "");
 }
 
-fn values_are_shown_where_they_lie(state: impl StateStore, _tmp: &Path) {
+fn values_are_visited_in_place(state: impl StateStore, _tmp: &Path) {
     state
         .write("a b c d e".split(' ').map(|key| put(key, key)).collect(), &applied(1))
         .unwrap();
@@ -186,7 +186,7 @@ fn the_stores_own_keys_are_hidden_and_kept(state: impl StateStore, _tmp: &Path) 
     assert_eq!((state.applied().unwrap(), get(&state, "k")), (applied(1), None));
 }
 
-fn the_hash_speaks_of_keys_and_values_only(state: impl StateStore, _tmp: &Path) {
+fn the_hash_depends_on_keys_and_values_only(state: impl StateStore, _tmp: &Path) {
     let empty = state.state_hash().unwrap();
     state.write(vec![], &applied(1)).unwrap();
     assert_eq!(
@@ -341,7 +341,7 @@ fn a_checkpoint_can_be_installed(state: impl StateStore, tmp: &Path) {
     assert_eq!(state.installed(), Some(id(7)));
 }
 
-fn what_is_no_checkpoint_changes_nothing(state: impl StateStore, tmp: &Path) {
+fn installing_an_invalid_checkpoint_changes_nothing(state: impl StateStore, tmp: &Path) {
     state.write(vec![put("a", "1")], &applied(5)).unwrap();
     fs::create_dir(tmp.join("empty")).unwrap();
     assert!(state.install(&tmp.join("missing")).is_err());
@@ -433,15 +433,15 @@ on_both!(
     a_new_state_is_empty,
     changes_happen_in_order_with_what_was_applied,
     scans_keep_their_bounds,
-    values_are_shown_where_they_lie,
+    values_are_visited_in_place,
     the_stores_own_keys_are_hidden_and_kept,
-    the_hash_speaks_of_keys_and_values_only,
+    the_hash_depends_on_keys_and_values_only,
     a_later_hash_is_of_the_moment_when_it_was_asked_for,
     a_read_sees_one_moment,
     a_row_is_the_same_however_it_is_read,
     what_was_synced_or_installed_is_durable,
     a_checkpoint_can_be_installed,
-    what_is_no_checkpoint_changes_nothing,
+    installing_an_invalid_checkpoint_changes_nothing,
     a_checkpoint_under_writes_is_one_moment,
     a_read_that_has_begun_finishes_on_the_old_state,
 );
@@ -490,7 +490,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-struct Twins {
+struct StatePair {
     dir: tempfile::TempDir,
     rocks: Option<RocksState>,
     memory: MemoryState,
@@ -500,11 +500,11 @@ struct Twins {
     keys: BTreeSet<Vec<u8>>,
 }
 
-impl Twins {
+impl StatePair {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let rocks = Some(open(dir.path()).unwrap());
-        Twins {
+        StatePair {
             dir,
             rocks,
             memory: MemoryState::new(),
@@ -584,7 +584,7 @@ proptest! {
 
     #[test]
     fn the_twins_stay_alike(steps in prop::collection::vec(step(), 1..40)) {
-        let mut twins = Twins::new();
+        let mut twins = StatePair::new();
         steps.into_iter().for_each(|step| twins.play(step));
     }
 }
@@ -737,7 +737,7 @@ fn a_flipped_bit_is_never_a_wrong_answer() {
 }
 
 #[test]
-fn the_state_counts_itself() {
+fn the_state_reports_statistics() {
     let dir = tempfile::tempdir().unwrap();
     let state = open(dir.path()).unwrap();
     state.write(vec![put("a", "1")], &applied(1)).unwrap();

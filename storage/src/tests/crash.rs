@@ -9,7 +9,7 @@ use std::sync::mpsc::channel;
 
 use quorate_state_machine::Change;
 
-use crate::check_agreement;
+use crate::check_consistency;
 use crate::log::tests::suite::no_failure;
 use crate::log::{DiskLog, LogId, LogOptions, LogStore, Record, Vote};
 use crate::node_dir::NodeDir;
@@ -61,7 +61,7 @@ fn rows_after(index: u64) -> Vec<(Vec<u8>, Vec<u8>)> {
 /// Checks the stores that a killed process left, and returns the log's last index.
 fn check(dir: &NodeDir, log: &DiskLog, state: &RocksState) -> u64 {
     let applied = state.applied().unwrap().last;
-    check_agreement(dir, &log.state(), applied, state.installed()).unwrap();
+    check_consistency(dir, &log.state(), applied, state.installed()).unwrap();
     let rows = state.read(|view| view.scan(b"row", b"rox", false, 999).unwrap());
     let at = applied.map_or(0, |applied| applied.index);
     assert!(rows == rows_after(at), "the state is not what it was after {at}");

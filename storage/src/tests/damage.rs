@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use quorate_state_machine::{Change, View};
 
-use crate::check_agreement;
+use crate::check_consistency;
 use crate::log::tests::suite::{copy_tree, no_failure};
 use crate::log::{DiskLog, LogId, LogOptions, LogState, LogStore, Record, Vote};
 use crate::node_dir::NodeDir;
@@ -142,42 +142,42 @@ fn make_node_seen(path: &Path, restarted: bool, look: impl Fn(&NodeDir, u64)) ->
 
 /// The result of starting a node.
 #[derive(Debug, PartialEq, Eq)]
-enum Found {
+enum Outcome {
     Complete,
     /// The state ends at this index, and the log has the later entries.
     Behind(Option<u64>),
     Refused(String),
     /// The node opens but returns wrong data.
-    Lying(String),
+    WrongData(String),
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Found::Complete => write!(f, "complete"),
-            Found::Behind(at) => write!(f, "behind, at {at:?}"),
-            Found::Refused(reason) => write!(f, "refused: {reason}"),
-            Found::Lying(how) => write!(f, "LYING: {how}"),
+            Outcome::Complete => write!(f, "complete"),
+            Outcome::Behind(at) => write!(f, "behind, at {at:?}"),
+            Outcome::Refused(reason) => write!(f, "refused: {reason}"),
+            Outcome::WrongData(how) => write!(f, "LYING: {how}"),
         }
     }
 }
 
 /// Opens the node's stores as at startup, and reads everything.
-fn start(path: &Path, store_id: &str) -> Found {
-    read_all(path, store_id).unwrap_or_else(Found::Refused)
+fn start(path: &Path, store_id: &str) -> Outcome {
+    read_all(path, store_id).unwrap_or_else(Outcome::Refused)
 }
 
-fn read_all(path: &Path, store_id: &str) -> Result<Found, String> {
+fn read_all(path: &Path, store_id: &str) -> Result<Outcome, String> {
     let text = |error: &dyn fmt::Display| error.to_string();
     let dir = NodeDir::open(path, 1).map_err(|error| text(&error))?;
     let identity = dir.identity();
     if (identity.store_id.as_str(), identity.cluster_id.as_deref()) != (store_id, Some("c1")) {
-        return Ok(Found::Lying(format!("{identity:?}")));
+        return Ok(Outcome::WrongData(format!("{identity:?}")));
     }
     let log = open_log(&dir).map_err(|error| text(&error))?;
     let state = open_state(&dir).map_err(|error| text(&error))?;
     let at = state.applied().map_err(|error| text(&error))?;
-    check_agreement(&dir, &log.state(), at.last, state.installed()).map_err(|error| text(&error))?;
+    check_consistency(&dir, &log.state(), at.last, state.installed()).map_err(|error| text(&error))?;
 
     let expected = LogState {
         purged: Some(id(PURGED)),
@@ -186,21 +186,21 @@ fn read_all(path: &Path, store_id: &str) -> Result<Found, String> {
         vote: Some(vote()),
     };
     if log.state() != expected {
-        return Ok(Found::Lying(format!("{:?}", log.state())));
+        return Ok(Outcome::WrongData(format!("{:?}", log.state())));
     }
     let records = log.read(0, u64::MAX, usize::MAX).map_err(|error| text(&error))?;
     if records != (PURGED + 1..=LAST).map(record).collect::<Vec<_>>() {
-        return Ok(Found::Lying("other entries".to_owned()));
+        return Ok(Outcome::WrongData("other entries".to_owned()));
     }
     let at = at.last.map(|last| last.index);
     let scan = |view: &dyn View| view.scan(&[], &[0xff], false, usize::MAX);
     let rows = state.read(scan).map_err(|error| text(&error))?;
     if rows != rows_after(at) {
-        return Ok(Found::Lying(format!("other rows after {at:?}")));
+        return Ok(Outcome::WrongData(format!("other rows after {at:?}")));
     }
     state.state_hash().map_err(|error| text(&error))?;
     if at == Some(LAST) {
-        return Ok(Found::Complete);
+        return Ok(Outcome::Complete);
     }
     // Apply the missing entries again.
     for index in at.map_or(0, |at| at + 1)..=LAST {
@@ -212,7 +212,7 @@ fn read_all(path: &Path, store_id: &str) -> Result<Found, String> {
         state.read(scan).map_err(|error| text(&error))? == rows_after(Some(LAST)),
         "wrong rows"
     );
-    Ok(Found::Behind(at))
+    Ok(Outcome::Behind(at))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -242,7 +242,7 @@ impl Damage {
 
 /// The expected outcome for a node with a damaged file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Must {
+enum Expected {
     BeRefused,
     BeComplete,
     /// The node may be refused or may open, but must not return wrong data.
@@ -250,25 +250,25 @@ enum Must {
 }
 
 /// Returns the expected outcome. `file` is relative to the node's directory.
-fn must(file: &str, damage: Damage) -> Must {
+fn must(file: &str, damage: Damage) -> Expected {
     use Damage::{FlippedBit, Torn};
     let name = file.rsplit('/').next().unwrap_or(file);
     match (name, damage) {
-        ("IDENTITY", _) if file == "IDENTITY" => Must::BeRefused,
+        ("IDENTITY", _) if file == "IDENTITY" => Expected::BeRefused,
         // One of the mark's slots is enough. Without a mark a loss could not be detected, but no data is lost.
-        ("log.mark", _) => Must::BeComplete,
-        ("POINTER" | "CURRENT", _) => Must::BeRefused,
+        ("log.mark", _) => Expected::BeComplete,
+        ("POINTER" | "CURRENT", _) => Expected::BeRefused,
         // RocksDB recreates these files or does not need them.
-        ("LOCK" | "LOG" | "IDENTITY", _) => Must::BeComplete,
-        (name, _) if name.starts_with("OPTIONS-") || name.starts_with("LOG.old.") => Must::BeComplete,
+        ("LOCK" | "LOG" | "IDENTITY", _) => Expected::BeComplete,
+        (name, _) if name.starts_with("OPTIONS-") || name.starts_with("LOG.old.") => Expected::BeComplete,
         // RocksDB treats a torn end as a table change that was never completed.
-        (name, Torn) if name.starts_with("MANIFEST-") => Must::NotLie,
-        (name, _) if name.starts_with("MANIFEST-") => Must::BeRefused,
+        (name, Torn) if name.starts_with("MANIFEST-") => Expected::NotLie,
+        (name, _) if name.starts_with("MANIFEST-") => Expected::BeRefused,
         // The flipped bit may be in a part that is never read.
-        (name, FlippedBit) if name.ends_with(".sst") => Must::NotLie,
-        (name, _) if name.ends_with(".sst") => Must::BeRefused,
+        (name, FlippedBit) if name.ends_with(".sst") => Expected::NotLie,
+        (name, _) if name.ends_with(".sst") => Expected::BeRefused,
         // The file may be an obsolete one whose writes are already in tables.
-        (name, _) if name.ends_with(".log") => Must::NotLie,
+        (name, _) if name.ends_with(".log") => Expected::NotLie,
         _ => panic!("what is {file}?"),
     }
 }
@@ -302,7 +302,7 @@ fn damage_each_of(make: fn(&Path, bool) -> String, choose: impl Fn(&str) -> bool
     let (good, node) = (tmp.path().join("good"), tmp.path().join("node"));
     let store_id = make(&good, true);
     copy_tree(&good, &node);
-    assert_eq!(start(&node, &store_id), Found::Complete);
+    assert_eq!(start(&node, &store_id), Outcome::Complete);
     let mut table = String::new();
     let mut failed = false;
     for file in files(&good) {
@@ -316,10 +316,12 @@ fn damage_each_of(make: fn(&Path, bool) -> String, choose: impl Fn(&str) -> bool
             damage.inflict(&node.join(&file));
             let found = start(&node, &store_id);
             let right = match (must(name, damage), &found) {
-                (Must::BeRefused | Must::NotLie, Found::Refused(reason)) => reason.contains(&*node.to_string_lossy()),
-                (Must::BeComplete, found) => *found == Found::Complete,
-                (Must::NotLie, Found::Complete | Found::Behind(_)) => true,
-                (Must::NotLie, Found::Lying(_)) | (Must::BeRefused, _) => false,
+                (Expected::BeRefused | Expected::NotLie, Outcome::Refused(reason)) => {
+                    reason.contains(&*node.to_string_lossy())
+                }
+                (Expected::BeComplete, found) => *found == Outcome::Complete,
+                (Expected::NotLie, Outcome::Complete | Outcome::Behind(_)) => true,
+                (Expected::NotLie, Outcome::WrongData(_)) | (Expected::BeRefused, _) => false,
             };
             failed |= !right;
             let verdict = if right { "right" } else { "WRONG" };
@@ -392,7 +394,7 @@ fn a_record_of_a_kind_that_is_never_written_is_refused() {
         fs::write(node.join(&file), bytes).unwrap();
         for _ in 0..2 {
             match start(&node, &store_id) {
-                Found::Refused(reason) => assert!(
+                Outcome::Refused(reason) => assert!(
                     reason.contains(&format!("{name} is damaged: the record at byte {at} is of kind 5")),
                     "{reason}"
                 ),
@@ -424,8 +426,8 @@ fn a_state_that_has_lost_what_was_not_synced_is_rebuilt() {
     });
     fs::remove_dir_all(node.join("state")).unwrap();
     fs::rename(killed, node.join("state")).unwrap();
-    assert_eq!(start(&node, &store_id), Found::Behind(Some(PURGED)));
-    assert_eq!(start(&node, &store_id), Found::Complete, "it was closed since");
+    assert_eq!(start(&node, &store_id), Outcome::Behind(Some(PURGED)));
+    assert_eq!(start(&node, &store_id), Outcome::Complete, "it was closed since");
 }
 
 /// The state is an intact but older copy.
@@ -442,7 +444,7 @@ fn a_state_that_has_lost_what_was_synced_is_refused() {
     fs::rename(older, node.join("state")).unwrap();
     for _ in 0..2 {
         match start(&node, &store_id) {
-            Found::Refused(reason) => {
+            Outcome::Refused(reason) => {
                 assert!(
                     reason.contains("/state has lost data: it has entries up to 3-1-99"),
                     "{reason}"
@@ -464,7 +466,7 @@ fn a_missing_state_is_only_rebuilt_from_a_whole_log() {
     // The first attempt creates an empty state, which the second attempt must not accept either.
     for _ in 0..2 {
         match start(&node, &store_id) {
-            Found::Refused(reason) => {
+            Outcome::Refused(reason) => {
                 assert!(reason.contains("/state has lost data: it has nothing"), "{reason}");
                 assert!(reason.contains("up to 3-1-219"), "{reason}");
             }
@@ -480,7 +482,7 @@ fn a_missing_state_is_only_rebuilt_from_a_whole_log() {
     log.close();
     let state = open_state(&dir).unwrap();
     let at = state.applied().unwrap().last;
-    check_agreement(&dir, &log.state(), at, state.installed()).unwrap();
+    check_consistency(&dir, &log.state(), at, state.installed()).unwrap();
 }
 
 #[test]
@@ -494,7 +496,7 @@ fn a_missing_log_is_refused_with_and_without_its_mark() {
         }
         for _ in 0..2 {
             match start(tmp.path(), &store_id) {
-                Found::Refused(reason) => assert!(reason.contains("/log has lost acknowledged data"), "{reason}"),
+                Outcome::Refused(reason) => assert!(reason.contains("/log has lost acknowledged data"), "{reason}"),
                 found => panic!("{found}"),
             }
         }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::aside::aside;
+use crate::blocking::block_in_place;
 use crate::small_file;
 
 /// Owns the directory of a checkpoint and removes it when dropped. Readers share it through an `Arc`. The directory may
@@ -24,7 +24,7 @@ impl SnapshotDir {
 
 impl Drop for SnapshotDir {
     fn drop(&mut self) {
-        if let Err(error) = aside(|| small_file::remove_tree(&self.path)) {
+        if let Err(error) = block_in_place(|| small_file::remove_tree(&self.path)) {
             tracing::warn!(dir = %self.path.display(), %error, "failed to remove a snapshot; will retry at startup");
         }
     }

@@ -37,7 +37,7 @@ impl Manifest {
                 .file_name()
                 .into_string()
                 .map_err(|name| refused(format!("{name:?} in {} is not a checkpoint file", dir.display())))?;
-            if is_left_out(&name) {
+            if is_excluded(&name) {
                 continue;
             }
             let metadata = entry.metadata()?;
@@ -80,7 +80,7 @@ impl Manifest {
                     "the manifest names {name:?}, which is not a plain file name"
                 )));
             }
-            if is_left_out(name) {
+            if is_excluded(name) {
                 return Err(refused(format!("the manifest names {name:?}, which is never sent")));
             }
             if !seen.insert(name.as_str()) {
@@ -97,7 +97,7 @@ impl Manifest {
     }
 
     /// Returns a checksum that identifies the manifest. It is part of every chunk's checksum.
-    pub(super) fn sum(&self) -> u32 {
+    pub(super) fn checksum(&self) -> u32 {
         let mut hasher = crc32fast::Hasher::new();
         for FileEntry { name, bytes } in &self.files {
             hasher.update(&(name.len() as u64).to_be_bytes());
@@ -110,7 +110,7 @@ impl Manifest {
 
 /// Returns whether RocksDB recreates this file whenever it opens a directory: its lock, and its text logs (LOG, and
 /// LOG.old.* from earlier runs).
-fn is_left_out(name: &str) -> bool {
+fn is_excluded(name: &str) -> bool {
     name == "LOCK" || name == "LOG" || name.starts_with("LOG.old.")
 }
 

@@ -57,7 +57,7 @@ impl Chunk {
         }
     }
 
-    fn is_whole(&self, manifest_sum: u32) -> bool {
+    fn is_intact(&self, manifest_sum: u32) -> bool {
         self.crc32 == checksum(manifest_sum, self.file, self.offset, &self.bytes)
     }
 }

@@ -21,7 +21,7 @@ pub struct Pieces {
 }
 
 /// The part of a piece that is in one file: `bytes` bytes starting at `offset`.
-struct Part<'a> {
+struct FileSlice<'a> {
     file: &'a FileEntry,
     offset: u64,
     bytes: usize,
@@ -60,7 +60,7 @@ impl Pieces {
         self.total_bytes().saturating_sub(begin).min(self.piece_bytes)
     }
 
-    fn parts(&self, piece: u64) -> Vec<Part<'_>> {
+    fn parts(&self, piece: u64) -> Vec<FileSlice<'_>> {
         let begin = piece.saturating_mul(self.piece_bytes);
         let end = begin + self.bytes_of(piece);
         let mut parts = Vec::new();
@@ -69,7 +69,7 @@ impl Pieces {
             let file_end = file_begin + file.bytes;
             let (from, to) = (begin.max(file_begin), end.min(file_end));
             if from < to {
-                parts.push(Part {
+                parts.push(FileSlice {
                     file,
                     offset: from - file_begin,
                     bytes: usize::try_from(to - from).expect("a piece fits into memory"),
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_lead_elsewhere_are_refused() {
+    fn unsafe_file_names_are_refused() {
         for (name, piece_bytes) in [("../a", 10), ("a/b", 10), ("", 10), ("a", 0)] {
             let file = FileEntry {
                 name: name.to_owned(),

@@ -22,7 +22,7 @@ impl SnapshotReader {
     pub fn open(dir: Arc<SnapshotDir>) -> io::Result<SnapshotReader> {
         let manifest = Manifest::of(dir.path())?;
         Ok(SnapshotReader {
-            manifest_sum: manifest.sum(),
+            manifest_sum: manifest.checksum(),
             dir,
             manifest,
             file: 0,

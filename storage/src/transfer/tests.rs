@@ -160,7 +160,7 @@ fn open(dir: &Path) -> RocksState {
 }
 
 #[test]
-fn a_state_on_disk_travels() {
+fn a_state_on_disk_is_transferred() {
     let tmp = tempfile::tempdir().unwrap();
     let (from, to) = (open(&tmp.path().join("from")), open(&tmp.path().join("to")));
     travel(&from, &to, tmp.path());
@@ -171,13 +171,13 @@ fn a_state_on_disk_travels() {
 }
 
 #[test]
-fn a_state_in_memory_travels() {
+fn a_state_in_memory_is_transferred() {
     let tmp = tempfile::tempdir().unwrap();
     travel(&MemoryState::new(), &MemoryState::new(), tmp.path());
 }
 
 #[test]
-fn locks_and_texts_for_people_stay_behind() {
+fn lock_and_log_files_are_not_sent() {
     let tmp = tempfile::tempdir().unwrap();
     let state = open(&tmp.path().join("from"));
     fill(&state);
@@ -208,7 +208,7 @@ fn locks_and_texts_for_people_stay_behind() {
 
 /// Each case is a fault in transit, with the expected error text.
 #[test]
-fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
+fn a_damaged_transfer_is_refused_and_cleaned_up() {
     type Damage = fn(&mut Manifest, &mut Vec<Chunk>);
     let cases: &[(&str, &str, Damage)] = &[
         (
@@ -230,11 +230,9 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
                 chunks.remove(2);
             },
         ),
-        (
-            "chunks out of order",
-            "expected byte 0 of file 2 (c)",
-            |_, chunks| chunks.swap(1, 2),
-        ),
+        ("chunks out of order", "expected byte 0 of file 2 (c)", |_, chunks| {
+            chunks.swap(1, 2)
+        }),
         ("a chunk twice", "expected byte", |_, chunks| {
             chunks.insert(1, chunks[0].clone())
         }),
@@ -263,22 +261,26 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
             "too many bytes",
             "d has 4 bytes, but a chunk ends at byte 5",
             |manifest, chunks| {
-                chunks[4] = Chunk::seal(manifest.sum(), 3, 0, vec![0; 5]);
+                chunks[4] = Chunk::seal(manifest.checksum(), 3, 0, vec![0; 5]);
             },
         ),
         (
             "a chunk that is too large",
             "a chunk of 1048577 bytes",
             |manifest, chunks| {
-                chunks[1] = Chunk::seal(manifest.sum(), 2, 0, vec![0; CHUNK_BYTES + 1]);
+                chunks[1] = Chunk::seal(manifest.checksum(), 2, 0, vec![0; CHUNK_BYTES + 1]);
             },
         ),
         ("an empty chunk", "a chunk of 0 bytes", |manifest, chunks| {
-            chunks[1] = Chunk::seal(manifest.sum(), 2, 0, vec![]);
+            chunks[1] = Chunk::seal(manifest.checksum(), 2, 0, vec![]);
         }),
-        ("a name with a slash", "\"../b\", which is not a plain", |manifest, _| {
-            manifest.files[1].name = "../b".to_owned();
-        }),
+        (
+            "a name with a slash",
+            "\"../b\", which is not a plain",
+            |manifest, _| {
+                manifest.files[1].name = "../b".to_owned();
+            },
+        ),
         ("the parent", "\"..\", which is not a plain", |manifest, _| {
             manifest.files[1].name = "..".to_owned()
         }),
@@ -359,7 +361,7 @@ fn a_directory_that_exists_is_not_touched() {
 }
 
 #[test]
-fn what_is_no_checkpoint_is_not_sent() {
+fn an_invalid_checkpoint_is_not_sent() {
     let tmp = tempfile::tempdir().unwrap();
     let dir = tmp.path().join("out");
     assert_eq!(Manifest::of(&dir).unwrap_err().kind(), io::ErrorKind::NotFound);

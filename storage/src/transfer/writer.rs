@@ -36,7 +36,7 @@ impl SnapshotWriter {
         fs::create_dir(dir).map_err(|error| failed("create", dir, error))?;
         let mut writer = SnapshotWriter {
             dir: SnapshotDir::adopt(dir),
-            manifest_sum: manifest.sum(),
+            manifest_sum: manifest.checksum(),
             manifest,
             file: 0,
             offset: 0,
@@ -87,7 +87,7 @@ impl SnapshotWriter {
     }
 
     fn check(&self, chunk: &Chunk) -> io::Result<()> {
-        if !chunk.is_whole(self.manifest_sum) {
+        if !chunk.is_intact(self.manifest_sum) {
             return Err(refused(format!(
                 "the checksum of the chunk at byte {} of file {} is wrong",
                 chunk.offset, chunk.file

@@ -12,7 +12,7 @@ impl Command {
     /// Converts JSON to the canonical form that commands carry: keys sorted, no white space. Returns `None` if the
     /// result is longer than `bytes_max` bytes, and an error message if the text is not valid JSON.
     pub fn canonical_json(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
-        canonical::of_request(text, bytes_max)
+        canonical::canonicalize_request(text, bytes_max)
     }
 }
 
@@ -21,7 +21,7 @@ pub(crate) struct Object(String);
 
 /// Parses a JSON object, or returns an error message.
 pub(crate) fn parse(text: &str) -> Result<Object, String> {
-    object(canonical::of(text, usize::MAX)?)
+    object(canonical::canonicalize(text, usize::MAX)?)
 }
 
 fn object(canonical: Option<String>) -> Result<Object, String> {
@@ -30,13 +30,13 @@ fn object(canonical: Option<String>) -> Result<Object, String> {
 }
 
 /// Returns the canonical text and leaves the object empty.
-pub(crate) fn write(object: &mut Object) -> String {
+pub(crate) fn take_text(object: &mut Object) -> String {
     std::mem::take(&mut object.0)
 }
 
 /// Returns the canonical text of any JSON value except null.
 pub(crate) fn canonical_value(text: &str) -> Result<String, String> {
-    match canonical::of(text, usize::MAX)? {
+    match canonical::canonicalize(text, usize::MAX)? {
         Some(text) if text == "null" => Err("must not be null".to_owned()),
         Some(text) => Ok(text),
         None => Err("too long".to_owned()),
@@ -46,7 +46,7 @@ pub(crate) fn canonical_value(text: &str) -> Result<String, String> {
 /// Applies a JSON Merge Patch (RFC 7396). Both texts must be canonical.
 pub(crate) fn merge(target: Option<&str>, patch: &str) -> Result<String, String> {
     // An earlier patch may have moved `serde_json`'s reserved key to the front, where `parse` treats it specially.
-    let read = |text| parse(text).or_else(|_| object(canonical::literally(text)?));
+    let read = |text| parse(text).or_else(|_| object(canonical::canonicalize_literal(text)?));
     let (target, patch, mut merged) = (read(target.unwrap_or("{}"))?, read(patch)?, String::new());
     merge_objects(&mut target.0.as_str(), &mut patch.0.as_str(), &mut merged);
     Ok(merged)

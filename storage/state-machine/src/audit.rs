@@ -14,18 +14,18 @@ mod origin;
 
 use bincode::{Decode, Encode};
 
-pub use self::deeds::{About, Deed, Field, of_command};
-pub use self::origin::{OF_THE_NODE, Origin};
-use crate::apply::{Changed, Context, Done, Response, Rules, Swept, Traits};
+pub use self::deeds::{AuditAction, AuditDetail, Field, of_command};
+pub use self::origin::{INTERNAL_REQUEST_ID, Origin};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Response, Rules, Swept};
 use crate::command::{Caller, Command};
 use crate::entity::UserRole;
 use crate::ids::{Position, Revision, SpaceId, UserId};
 use crate::journal::{self, Touched};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::limits::AUDIT_NOTES_MAX;
-use crate::read::{Named, Reader, Who};
-use crate::refusal::RootsOnly;
-use crate::rejection::{Code, Fatal, Rejection, Stop, settle};
+use crate::read::{AuthenticatedCaller, Reader, ResolvedUser};
+use crate::refusal::PrivilegedAction;
+use crate::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
 use crate::rows::Row;
 use crate::version::AUDIT;
 use crate::view::{Overlay, View};
@@ -42,25 +42,25 @@ pub struct AuditRow {
 /// The nodes that export the audit, each with its position. The row is deleted when the last node stops.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct AuditorsRow {
-    places: Vec<(u64, Position)>,
+    cursors: Vec<(u64, Position)>,
 }
 
 /// One audited action, successful or not.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Record {
     /// The user who acted. `None` if the user is unknown.
-    pub by: Option<Person>,
+    pub by: Option<Actor>,
     pub origin: Origin,
-    pub deed: Deed,
-    pub about: Vec<About>,
-    pub end: End,
+    pub deed: AuditAction,
+    pub about: Vec<AuditDetail>,
+    pub end: AuditResult,
     /// How many identical actions in quick succession this record stands for.
     pub times: u32,
 }
 
 /// A user's id, name and role at the time of the action.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Person {
+pub struct Actor {
     pub id: UserId,
     pub name: String,
     pub role: UserRole,
@@ -68,15 +68,15 @@ pub struct Person {
 
 /// The result of an audited action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub enum End {
+pub enum AuditResult {
     Done,
     /// The action is recorded before it starts, because the node may not survive to record the result.
     Begun,
     Refused(Code),
 }
 
-impl From<&Who> for Person {
-    fn from(who: &Who) -> Self {
+impl From<&AuthenticatedCaller> for Actor {
+    fn from(who: &AuthenticatedCaller) -> Self {
         Self {
             id: who.id,
             name: who.name.clone(),
@@ -86,26 +86,26 @@ impl From<&Who> for Person {
 }
 
 /// An audit record that is written only if its command changes something.
-pub(crate) struct Pending {
-    who: Person,
+pub(crate) struct PendingRecord {
+    who: Actor,
     origin: Origin,
-    deed: Deed,
-    about: Vec<About>,
+    deed: AuditAction,
+    about: Vec<AuditDetail>,
 }
 
-impl Pending {
+impl PendingRecord {
     /// Prepares the record for a command. Returns `None` if the command is not audited or no node exports the audit.
     pub(crate) fn of<V: View>(
         read: &Reader<'_, V>,
-        who: &Who,
+        who: &AuthenticatedCaller,
         request_id: &str,
         command: &Command,
     ) -> Result<Option<Self>, Fatal> {
         let Some((deed, about)) = of_command(command) else {
             return Ok(None);
         };
-        let by_node = who.is_root() && request_id == OF_THE_NODE;
-        if by_node || !is_kept(read.view, read.space)? {
+        let by_node = who.is_root() && request_id == INTERNAL_REQUEST_ID;
+        if by_node || !is_enabled(read.view, read.space)? {
             return Ok(None);
         }
         Ok(Some(Self {
@@ -126,7 +126,7 @@ impl Pending {
     ) -> Result<(), Fatal> {
         let by = match self.origin.is_stranger {
             false => Some(self.who),
-            true => himself(&Reader { view: &*state, space }, &self.about, answer)?,
+            true => unauthenticated_actor(&Reader { view: &*state, space }, &self.about, answer)?,
         };
         if let (Response::Message(message), Some(by)) = (answer, &by)
             && message.sender_id.0 == Some(by.id)
@@ -139,7 +139,7 @@ impl Pending {
             origin: self.origin,
             deed: self.deed,
             about: self.about,
-            end: End::Done,
+            end: AuditResult::Done,
             times: 1,
         };
         let row = AuditRow {
@@ -152,33 +152,37 @@ impl Pending {
 }
 
 /// Finds the acting user of a request that was made without signing in, which the node proposed as root.
-fn himself<V: View>(read: &Reader<'_, V>, about: &[About], answer: &Response) -> Result<Option<Person>, Fatal> {
+fn unauthenticated_actor<V: View>(
+    read: &Reader<'_, V>,
+    about: &[AuditDetail],
+    answer: &Response,
+) -> Result<Option<Actor>, Fatal> {
     let name = match answer {
         Response::SessionCreated(session) => Some(&session.user),
         Response::User(user) => Some(&user.user),
         _ => about.iter().find_map(|about| match about {
-            About::User(user) => Some(user),
+            AuditDetail::User(user) => Some(user),
             _ => None,
         }),
     };
     let named = name.map_or(Ok(None), |name| read.user_named(name))?;
-    Ok(named.map(|Named { id, name, role }| Person { id, name, role }))
+    Ok(named.map(|ResolvedUser { id, name, role }| Actor { id, name, role }))
 }
 
 /// Returns whether any node exports the audit.
-pub fn is_kept<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+pub fn is_enabled<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     view.look(&at::Auditors {}.encode(space), &mut |_| Ok(()))
 }
 
 /// Returns the nodes that export the audit, each with its position.
-pub fn places<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<(u64, Position)>, Fatal> {
+pub fn cursors<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<(u64, Position)>, Fatal> {
     let row: Option<AuditorsRow> = Reader { view, space }.row(at::Auditors {})?;
-    Ok(row.unwrap_or_default().places)
+    Ok(row.unwrap_or_default().cursors)
 }
 
 /// A page of audit records.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trail {
+pub struct AuditPage {
     /// The records, each with the position after it and its wall clock time in milliseconds.
     pub records: Vec<(Position, u64, Record)>,
     /// The position from which to read the next page.
@@ -188,20 +192,20 @@ pub struct Trail {
 }
 
 /// Returns the records after a position, oldest first. Reads whole revisions until it has at least `limit` records.
-pub fn after<V: View + ?Sized>(view: &V, space: SpaceId, position: Position, limit: usize) -> Result<Trail, Fatal> {
+pub fn after<V: View + ?Sized>(view: &V, space: SpaceId, position: Position, limit: usize) -> Result<AuditPage, Fatal> {
     let system = Reader { view, space }.system()?;
     let whole = |revision| Position::after(system.epoch, space, revision);
     let start = journal::start(view, space)?.unwrap_or(system.revision);
     let known = (position.epoch, position.space) == (system.epoch, space);
     let gap = (!known || position.revision < start).then(|| whole(start));
     let from = gap.unwrap_or(position);
-    let mut trail = Trail {
+    let mut trail = AuditPage {
         records: Vec::new(),
         next: from,
         gap,
     };
     let mut key = at::Audit { rev: from.revision }.encode(space);
-    let end = Group::all::<at::Audit>().range(space).end;
+    let end = KeyGroup::all::<at::Audit>().range(space).end;
     while trail.records.len() < limit.max(1) {
         let Some((found, value)) = view.scan(&key, &end, false, 1)?.pop() else {
             trail.next = whole(system.revision.max(trail.next.revision));
@@ -233,7 +237,7 @@ pub fn after<V: View + ?Sized>(view: &V, space: SpaceId, position: Position, lim
 
 /// Deletes the records of all revisions before `kept_from`.
 pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
-    let from = Group::all::<at::Audit>().range(context.space).start;
+    let from = KeyGroup::all::<at::Audit>().range(context.space).start;
     let to = at::Audit { rev: kept_from }.encode(context.space);
     if !context.state.scan(&from, &to, false, 1)?.is_empty() {
         context.state.delete_range(from, to);
@@ -252,7 +256,7 @@ pub struct KeepAudit {
 }
 
 impl Rules for KeepAudit {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: AUDIT,
         long: false,
         frees_space: true,
@@ -262,12 +266,12 @@ impl Rules for KeepAudit {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::KeepAudit.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::WriteAudit.into());
         }
         context.check_conditions(None)?;
-        let mut places = places(&*context.state, context.space)?;
+        let mut places = cursors(&*context.state, context.space)?;
         let known = places.iter().position(|(node, _)| *node == self.node);
         match (self.position, known) {
             (None, None) => {}
@@ -277,26 +281,26 @@ impl Rules for KeepAudit {
                 places.push((self.node, now));
             }
             (Some(position), Some(known)) => {
-                journal::check_place(context, position)?;
+                journal::check_cursor(context, position)?;
                 let before = &mut places[known].1;
-                if journal::order(*before) < journal::order(position) {
+                if journal::sort_key(*before) < journal::sort_key(position) {
                     *before = position;
                 }
             }
         }
         match places.is_empty() {
             true => context.state.delete(at::Auditors {}.encode(context.space)),
-            false => context.put_unseen(at::Auditors {}, &AuditorsRow { places }),
+            false => context.put_invisible(at::Auditors {}, &AuditorsRow { cursors: places }),
         }
-        Ok(Done::new(Swept { more: false }))
+        Ok(Applied::new(Swept { more: false }))
     }
 }
 
 /// The acting user of a note.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum By {
+pub enum NoteActor {
     /// The user as the receiving node resolved them. The session may have ended by the time the note is applied.
-    Person(Person),
+    Person(Actor),
     /// Root, or a caller that the node could not resolve because they had only just signed in on another node.
     Caller(Caller),
 }
@@ -305,11 +309,11 @@ pub enum By {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Note {
     /// The acting user. `None` if the request was anonymous.
-    pub by: Option<By>,
+    pub by: Option<NoteActor>,
     pub origin: Origin,
-    pub deed: Deed,
-    pub about: Vec<About>,
-    pub end: End,
+    pub deed: AuditAction,
+    pub about: Vec<AuditDetail>,
+    pub end: AuditResult,
     pub times: u32,
 }
 
@@ -320,7 +324,7 @@ pub struct NoteAudit {
 }
 
 impl Rules for NoteAudit {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: AUDIT,
         long: false,
         frees_space: false,
@@ -336,21 +340,24 @@ impl Rules for NoteAudit {
         }
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::KeepAudit.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::WriteAudit.into());
         }
         context.check_conditions(None)?;
-        let done = Done::new(Changed);
-        if !is_kept(&*context.state, context.space)? {
+        let done = Applied::new(Changed);
+        if !is_enabled(&*context.state, context.space)? {
             return Ok(done);
         }
         let (read, now_ms) = (context.read(), context.now_ms());
         let record = |note: Note| {
             let by = match note.by {
                 None => None,
-                Some(By::Person(person)) => Some(person),
-                Some(By::Caller(caller)) => settle(read.who(&caller, now_ms))?.ok().as_ref().map(Person::from),
+                Some(NoteActor::Person(person)) => Some(person),
+                Some(NoteActor::Caller(caller)) => split_fatal(read.authenticate(&caller, now_ms))?
+                    .ok()
+                    .as_ref()
+                    .map(Actor::from),
             };
             Ok(Record {
                 by,

@@ -5,16 +5,16 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, InRoom, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::codec::Since;
 use crate::entity::{Role, RoomKind};
 use crate::event::EventBody;
 use crate::ids::{Revision, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::own::{self, Own};
-use crate::query::{Ask, Listed, State, check_limit, list};
-use crate::read::{Named, Reader, Who};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::own::{self, PrivateEvent};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
+use crate::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{RoomNameRow, Row};
@@ -52,7 +52,7 @@ pub struct NewBan {
 }
 
 impl Rules for BanUser {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: false,
@@ -66,20 +66,20 @@ impl Rules for BanUser {
         ban.until_ms.map_or(Ok(()), fields::sent_at_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let Self {
             room: room_name,
             user,
             ban,
         } = self;
         let read = context.read();
-        let found = read.room_in_path(&room_name)?;
+        let found = read.require_room(&room_name)?;
         let room = found.room;
-        let Named { id: user, name, .. } = read.user_in_path(&user)?;
+        let ResolvedUser { id: user, name, .. } = read.require_user(&user)?;
         let member = read.member(room, user, &name)?;
         let place = at::Ban { room, user };
         let now = read.row(place)?;
-        InRoom::of(&read, &context.who, &room_name, &found)?.check_ban(member.map(|member| member.role))?;
+        RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_ban(member.map(|member| member.role))?;
         if ban.is_none() && now.is_none() {
             return Err(Refusal::NotBanned {
                 user: name,
@@ -93,7 +93,7 @@ impl Rules for BanUser {
             .and_then(|ban| ban.until_ms)
             .is_some_and(|until| until <= context.wall_ms)
         {
-            return Err(Refusal::BanIsOver.into());
+            return Err(Refusal::BanEndsInPast.into());
         }
         if found.kind == RoomKind::Direct {
             return Err(Refusal::FixedMembers { room: room_name }.into());
@@ -104,7 +104,7 @@ impl Rules for BanUser {
             Some(NewBan { until_ms, reason }) => {
                 let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
                 let row = BanRow {
-                    by: context.who.name.clone(),
+                    by: context.caller.name.clone(),
                     reason,
                     at_ms: context.wall_ms,
                     until_ms,
@@ -116,25 +116,25 @@ impl Rules for BanUser {
                     let has_bans = Since(true);
                     context.put(at::RoomName { name: &room_name }, &RoomNameRow { has_bans, ..found });
                 }
-                invitations::forget(context, (room, &room_name), user)?;
+                invitations::delete(context, (room, &room_name), user)?;
             }
         }
         if member.is_some() && is_banned {
-            members::end(context, room, &room_name, &name, false)?;
+            members::end_membership(context, room, &room_name, &name, false)?;
             context.delete(at::UserRoom { user, room: &room_name });
-            own::note(context, user, Own::Left { room: room_name })?;
+            own::record(context, user, PrivateEvent::Left { room: room_name })?;
             context.touch(Touched::Left { room, user });
         }
         let banned = is_banned;
-        context.tell_and_record(room, EventBody::Banned { user: name, banned })?;
-        Ok(Done::new(Changed))
+        context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
+        Ok(Applied::new(Changed))
     }
 }
 
 /// Refuses the caller if they are banned from the room at `who.now_ms` on the replicated clock.
 pub(crate) fn check<V: View + ?Sized>(
     read: &Reader<'_, V>,
-    who: &Who,
+    who: &AuthenticatedCaller,
     name: &str,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
@@ -155,15 +155,15 @@ pub(crate) fn check<V: View + ?Sized>(
 }
 
 /// Refuses to add or invite `user` if they are banned from the room.
-pub(crate) fn check_other<V: View>(
+pub(crate) fn check_target<V: View>(
     context: &Context<'_, V>,
     room_name: &str,
     room: &RoomNameRow,
-    user: &Named,
+    user: &ResolvedUser,
 ) -> Result<(), Stop> {
-    let who = Who {
+    let who = AuthenticatedCaller {
         now_ms: context.now_ms(),
-        ..Who::new(user.id, user.name.clone())
+        ..AuthenticatedCaller::new(user.id, user.name.clone())
     };
     match check(&context.read(), &who, room_name, room) {
         Err(Stop::Refused(Refusal::Banned { room, .. })) => {
@@ -192,8 +192,8 @@ pub struct Ban {
     pub until_ms: Option<u64>,
 }
 
-impl Ask for ListBans {
-    type Answer = Listed<Ban, UserId>;
+impl TypedQuery for ListBans {
+    type Answer = ListPage<Ban, UserId>;
 
     /// The scan may have to skip many expired bans and bans of deleted users.
     fn may_take_long(&self) -> bool {
@@ -205,10 +205,10 @@ impl Ask for ListBans {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.room_in_path(&self.room)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
         let room = found.room;
-        InRoom::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member))?;
+        RoomAccess::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member))?;
         let after = self.after.map(|user| at::Ban { room, user }.encode(read.space));
         let ban = |key: &[u8], value: &[u8]| {
             let (id, row) = (at::Ban::decode(key)?.user, BanRow::from_bytes(value)?);
@@ -223,7 +223,7 @@ impl Ask for ListBans {
                 until_ms: row.until_ms,
             }))
         };
-        let group = Group::of::<at::Ban>(room);
+        let group = KeyGroup::of::<at::Ban>(room);
         Ok(list(read, group, after, self.limit, ban, |last| last.id)?)
     }
 }

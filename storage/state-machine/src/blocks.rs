@@ -2,15 +2,15 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::entity::RoomKind;
 use crate::ids::{Revision, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::names;
-use crate::own::{self, Own};
-use crate::query::{Ask, State};
-use crate::read::{Named, Reader, Who};
+use crate::own::{self, PrivateEvent};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{MemberRow, RoomNameRow, Row};
@@ -27,7 +27,7 @@ pub struct BlockedRow {
 
 /// Marks a user who has ever been blocked. Block checks are skipped for users without this row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct ShunnedRow {}
+pub struct EverBlockedRow {}
 
 /// Blocks or unblocks a user for the caller.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -37,7 +37,7 @@ pub struct BlockUser {
 }
 
 impl Rules for BlockUser {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: false,
@@ -47,9 +47,9 @@ impl Rules for BlockUser {
         names::check("user", &self.user)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        let (read, user) = (context.read(), context.who.id);
-        let Named { id: other, name, .. } = read.user_in_path(&self.user)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, user) = (context.read(), context.caller.id);
+        let ResolvedUser { id: other, name, .. } = read.require_user(&self.user)?;
         let place = at::Blocked { user, other };
         let now = read.row(place)?;
         context.check_conditions(now.map(|block| block.rev))?;
@@ -57,7 +57,7 @@ impl Rules for BlockUser {
             return Err(Refusal::CannotBlock { user: name }.into());
         }
         if now.is_some() == self.blocked {
-            return Ok(Done::new(Changed));
+            return Ok(Applied::new(Changed));
         }
         if self.blocked {
             if count(context, user)? >= BLOCKED_MAX {
@@ -66,20 +66,20 @@ impl Rules for BlockUser {
             }
             let (at_ms, rev) = (context.wall_ms, context.rev);
             context.put(place, &BlockedRow { at_ms, rev });
-            context.put(at::Shunned { user: other }, &ShunnedRow {});
+            context.put(at::Shunned { user: other }, &EverBlockedRow {});
         } else {
             context.delete(place);
         }
         let blocked = self.blocked;
-        own::note(context, user, Own::Blocked { user: name, blocked })?;
+        own::record(context, user, PrivateEvent::Blocked { user: name, blocked })?;
         context.touch(Touched::Data { user });
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
 /// Counts the users that `user` has blocked. At the limit, it first removes the blocks of deleted users.
 fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, Fatal> {
-    let range = Group::of::<at::Blocked>(user).range(context.space);
+    let range = KeyGroup::of::<at::Blocked>(user).range(context.space);
     let rows = context.state.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
     let mut count = rows.len();
     if count == BLOCKED_MAX {
@@ -95,7 +95,11 @@ fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, F
 }
 
 /// Refuses the caller if any of the named users has blocked them.
-pub(crate) fn check_all<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, names: &[String]) -> Result<(), Stop> {
+pub(crate) fn check_all<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    names: &[String],
+) -> Result<(), Stop> {
     if names.is_empty() || read.row(at::Shunned { user: who.id })?.is_none() {
         return Ok(());
     }
@@ -119,7 +123,11 @@ pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId,
 }
 
 /// Refuses the caller if the user `by` has blocked them. Admins are exempt.
-pub(crate) fn check<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, by: &Named) -> Result<(), Stop> {
+pub(crate) fn check<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    by: &ResolvedUser,
+) -> Result<(), Stop> {
     match !who.is_admin() && is_blocked(read, who.id, by.id)? {
         true => Err(Refusal::Blocked { user: by.name.clone() }.into()),
         false => Ok(()),
@@ -127,17 +135,21 @@ pub(crate) fn check<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, by: &Name
 }
 
 /// Refuses a write to a direct room if the other member has blocked the caller.
-pub(crate) fn check_direct<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, room: &RoomNameRow) -> Result<(), Stop> {
+pub(crate) fn check_direct<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
     if room.kind != RoomKind::Direct || read.row(at::Shunned { user: who.id })?.is_none() {
         return Ok(());
     }
-    let range = Group::of::<at::Member>(room.room).range(read.space);
+    let range = KeyGroup::of::<at::Member>(room.room).range(read.space);
     for (key, value) in read.view.scan(&range.start, &range.end, false, 2)? {
         let (at::Member { user, .. }, row) = (
-            Place::decode(&key)?,
+            RowKey::decode(&key)?,
             MemberRow::from_bytes(&value).map_err(Fatal::from)?,
         );
-        let named = Named {
+        let named = ResolvedUser {
             id: row.user,
             name: user.to_owned(),
             role: crate::entity::UserRole::User,
@@ -151,7 +163,7 @@ pub(crate) fn check_direct<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, ro
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListBlocked;
 
-impl Ask for ListBlocked {
+impl TypedQuery for ListBlocked {
     type Answer = Vec<(String, u64)>;
 
     fn may_take_long(&self) -> bool {
@@ -162,8 +174,8 @@ impl Ask for ListBlocked {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
-        let range = Group::of::<at::Blocked>(who.id).range(read.space);
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let range = KeyGroup::of::<at::Blocked>(who.id).range(read.space);
         let rows = read.view.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
         let blocked = rows.iter().map(|(key, value)| {
             let user = read.row(at::User {

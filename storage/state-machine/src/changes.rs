@@ -1,7 +1,7 @@
 //! The change feed: all changes of the store in one order, for external services.
 //!
 //! The feed reads the journal, which holds references to what changed but no content. An [`Item`] is one such
-//! reference, small enough for a consumer group to store. [`ShowChanges`] adds the current content.
+//! reference, small enough for a consumer group to store. [`RenderChanges`] adds the current content.
 
 mod follower;
 pub(crate) mod index;
@@ -11,16 +11,16 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-pub use self::follower::Follower;
-pub(crate) use self::follower::{WAKE_EVERY, topics};
-pub use self::shown::{Content, ShowChanges, Shown};
+pub use self::follower::GetFollowerTopics;
+pub(crate) use self::follower::{WAKE_INTERVAL_REVISIONS, topics};
+pub use self::shown::{ChangeView, Content, RenderChanges};
 use crate::apply::Context;
-use crate::consumers::{DELIVERIES_MAX, QueueRefusal, check_within};
+use crate::consumers::{DELIVERIES_MAX, QueueRefusal, check_range};
 use crate::event::{EventBody, Topic};
 use crate::ids::{Position, Revision, RoomId, Seq};
 use crate::journal::{self, Touched};
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, State};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{QueryContext, TypedQuery};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
@@ -30,9 +30,9 @@ use crate::view::View;
 use crate::{names, news};
 
 /// The maximum number of revisions that one query scans. At the limit, the response reports that there is more.
-const LOOKED_MAX: usize = 4096;
+const SCAN_REVISIONS_MAX: usize = 4096;
 /// The number of revisions read from the journal at a time.
-const STEP: usize = 64;
+const REVISIONS_PER_READ: usize = 64;
 
 macro_rules! kinds {
     ($($kind:ident = $name:literal,)*) => {
@@ -112,20 +112,20 @@ fn room_of(touched: Touched) -> Option<RoomId> {
 
 /// Which changes a reader wants.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Wanted {
+pub struct ChangeSelector {
     pub room: Option<String>,
     /// The wanted kinds. `None` means all kinds, including those of future releases.
     pub events: Option<BTreeSet<ChangeKind>>,
 }
 
-impl Wanted {
+impl ChangeSelector {
     pub(crate) fn check(&self) -> Result<(), Rejection> {
         self.room.as_ref().map_or(Ok(()), |room| names::check("room", room))
     }
 
     /// Builds a filter by resolving the room name to an id. A later room with the same name will not match.
     pub(crate) fn filter<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Filter, Stop> {
-        let room = self.room.as_ref().map(|name| read.room_in_path(name)).transpose()?;
+        let room = self.room.as_ref().map(|name| read.require_room(name)).transpose()?;
         Ok(Filter {
             room: room.map(|found| found.room),
             wanted: self,
@@ -136,19 +136,19 @@ impl Wanted {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Filter {
     pub(crate) room: Option<RoomId>,
-    pub(crate) wanted: Wanted,
+    pub(crate) wanted: ChangeSelector,
 }
 
 impl Filter {
-    pub(crate) fn admits(&self, item: &Item) -> bool {
-        self.admits_room(item.touched) && self.admits_kind(item.kind)
+    pub(crate) fn matches(&self, item: &Item) -> bool {
+        self.matches_room(item.touched) && self.matches_kind(item.kind)
     }
 
-    fn admits_room(&self, touched: Touched) -> bool {
+    fn matches_room(&self, touched: Touched) -> bool {
         self.room.is_none() || self.room == room_of(touched)
     }
 
-    fn admits_kind(&self, kind: ChangeKind) -> bool {
+    fn matches_kind(&self, kind: ChangeKind) -> bool {
         self.wanted.events.as_ref().is_none_or(|events| events.contains(&kind))
     }
 }
@@ -176,7 +176,7 @@ impl Start {
         if (position.epoch, position.space) != (system.epoch, read.space) {
             return Err(Refusal::OtherEpoch { position }.into());
         }
-        if whole_before(position).revision < oldest {
+        if last_complete(position).revision < oldest {
             return Err(QueueRefusal::ChangesGone { position }.into());
         }
         Ok(position)
@@ -184,7 +184,7 @@ impl Start {
 }
 
 /// Returns the end of the last revision that a reader at `position` has seen completely.
-fn whole_before(position: Position) -> Position {
+fn last_complete(position: Position) -> Position {
     let back = u64::from(position.index != Position::WHOLE);
     let revision = Revision(position.revision.0.saturating_sub(back));
     Position::after(position.epoch, position.space, revision)
@@ -192,7 +192,7 @@ fn whole_before(position: Position) -> Position {
 
 /// The progress of a journal scan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Walked {
+pub(crate) struct ScanProgress {
     /// The position to continue from. It never passes the journal's end. During apply, the journal does not yet include
     /// the current entry.
     pub(crate) next: Position,
@@ -205,36 +205,37 @@ pub(crate) struct Walked {
 /// Calls `visit` for each wanted change after a position, until it returns false or `looked_max` revisions have been
 /// scanned. Revisions skipped by means of the [`index`] do not count. Returns `None` if the journal does not reach back
 /// to the position.
-pub(crate) fn walk<V: View + ?Sized>(
+pub(crate) fn scan<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (after, filter): (Position, &Filter),
     looked_max: usize,
     mut visit: impl FnMut(Item) -> bool,
-) -> Result<Option<Walked>, Fatal> {
-    let mut walked = Walked {
+) -> Result<Option<ScanProgress>, Fatal> {
+    let mut walked = ScanProgress {
         next: after,
         more: true,
         first_at_ms: None,
     };
     if let Some(room) = filter.room
         && let Some(tail) = read.row(at::RoomTail { room })?
-        && tail.rev.max(tail.told.0) <= whole_before(after).revision
+        && tail.rev.max(tail.feed_rev.0) <= last_complete(after).revision
     {
-        return pass_over(read, after);
+        return skip_to_end(read, after);
     }
     let mut looked = 0;
     while looked < looked_max {
-        let Some(changes) = journal::after(read.view, read.space, whole_before(walked.next), STEP)? else {
+        let Some(changes) = journal::after(read.view, read.space, last_complete(walked.next), REVISIONS_PER_READ)?
+        else {
             return Ok(None);
         };
-        let is_last = changes.len() < STEP;
+        let is_last = changes.len() < REVISIONS_PER_READ;
         looked += changes.len();
         for change in changes {
             walked.first_at_ms.get_or_insert(change.at_ms);
             let whole = Position::after(after.epoch, after.space, change.rev);
             let seen = if change.rev == after.revision { after.index } else { 0 };
-            if let Some(next) = walk_revision(read, (whole, seen), &change.touched, filter, &mut visit)? {
-                return Ok(Some(Walked { next, ..walked }));
+            if let Some(next) = scan_revision(read, (whole, seen), &change.touched, filter, &mut visit)? {
+                return Ok(Some(ScanProgress { next, ..walked }));
             }
             walked.next = whole;
         }
@@ -255,12 +256,12 @@ pub(crate) fn walk<V: View + ?Sized>(
 
 /// Skips to the journal's end without reading the rows in between. This keeps the hooks of quiet rooms cheap while
 /// other rooms are busy.
-fn pass_over<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<Walked>, Fatal> {
-    let Some(first) = journal::after(read.view, read.space, whole_before(after), 1)? else {
+fn skip_to_end<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<ScanProgress>, Fatal> {
+    let Some(first) = journal::after(read.view, read.space, last_complete(after), 1)? else {
         return Ok(None);
     };
     let last = journal::last(read.view, read.space)?.filter(|last| *last >= after.revision);
-    Ok(Some(Walked {
+    Ok(Some(ScanProgress {
         next: last.map_or(after, |last| Position::after(after.epoch, after.space, last)),
         more: false,
         first_at_ms: first.first().map(|change| change.at_ms),
@@ -269,22 +270,22 @@ fn pass_over<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<
 
 /// Visits the wanted changes of one revision. Returns the position at which `visit` stopped, if it did. Indexes within
 /// the revision are counted as in user feeds.
-fn walk_revision<V: View + ?Sized>(
+fn scan_revision<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (whole, seen): (Position, u32),
     parts: &[Touched],
     filter: &Filter,
     visit: &mut impl FnMut(Item) -> bool,
 ) -> Result<Option<Position>, Fatal> {
-    let all: u32 = parts.iter().map(news::units).sum();
+    let all: u32 = parts.iter().map(news::index_count).sum();
     let mut end = 0;
     for &part in parts {
         let begin = end;
-        end += news::units(&part);
-        if end <= seen || !filter.admits_room(part) {
+        end += news::index_count(&part);
+        if end <= seen || !filter.matches_room(part) {
             continue;
         }
-        let Some(kind) = kind_of(read, whole.revision, part)?.filter(|kind| filter.admits_kind(*kind)) else {
+        let Some(kind) = kind_of(read, whole.revision, part)?.filter(|kind| filter.matches_kind(*kind)) else {
             continue;
         };
         let first_index = match part {
@@ -326,8 +327,8 @@ fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched)
         Touched::InRoom { room } => read
             .row(at::Feed { room, rev, index: 0 })?
             .map(|row| kind_in_room(&row.body)),
-        Touched::Named { index } => read.must(at::Named { rev, index })?.named.kind(),
-        other => plain_kind(other),
+        Touched::Named { index } => read.require(at::Named { rev, index })?.named.kind(),
+        other => kind_from_journal(other),
     })
 }
 
@@ -341,7 +342,7 @@ fn kind_in_room(body: &EventBody) -> ChangeKind {
 }
 
 /// Returns the kind of a change if the journal alone determines it.
-fn plain_kind(part: Touched) -> Option<ChangeKind> {
+fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
     Some(match part {
         Touched::Messages { .. } => ChangeKind::Message,
         Touched::Edited { .. } => ChangeKind::Edit,
@@ -368,20 +369,20 @@ fn plain_kind(part: Touched) -> Option<ChangeKind> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListChanges {
     pub from: Start,
-    pub wanted: Wanted,
+    pub wanted: ChangeSelector,
     pub limit: u32,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChangesPage {
-    pub changes: Vec<Shown>,
+    pub changes: Vec<ChangeView>,
     pub next: Position,
     /// Whether the reader should ask again at once. This can be true for an empty page, if the filter matched none of
     /// the scanned changes.
     pub more: bool,
 }
 
-impl Ask for ListChanges {
+impl TypedQuery for ListChanges {
     type Answer = ChangesPage;
 
     fn may_take_long(&self) -> bool {
@@ -390,21 +391,21 @@ impl Ask for ListChanges {
 
     fn check(&self) -> Result<(), Rejection> {
         self.wanted.check()?;
-        check_within("limit", self.limit, 1..=DELIVERIES_MAX)
+        check_range("limit", self.limit, 1..=DELIVERIES_MAX)
     }
 
     /// For a position that is ahead of this state, returns an empty page with the same position.
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<ChangesPage, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<ChangesPage, Stop> {
         who.check_bus()?;
         let filter = self.wanted.clone().filter(read)?;
         let after = self.from.position(read, system)?;
         let mut items = Vec::new();
-        let walked = walk(read, (after, &filter), LOOKED_MAX, |item| {
+        let walked = scan(read, (after, &filter), SCAN_REVISIONS_MAX, |item| {
             items.push(item);
             items.len() < self.limit as usize
         })?;
         let (next, more) = walked.map_or((after, false), |walked| (walked.next, walked.more));
-        let changes = shown::show_some(read, system.elapsed_ms, &items)?;
+        let changes = shown::render_up_to_limit(read, system.elapsed_ms, &items)?;
         let next = match changes.last() {
             Some(last) if changes.len() < items.len() => last.item.position,
             _ => next,
@@ -417,20 +418,20 @@ impl Ask for ListChanges {
 
 /// A changed object that has a name but no numeric id for the journal. Tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Named {
+pub(crate) enum NamedObject {
     Record { collection: String, key: String },
     Service { service: String, instance: String },
     Election { election: String },
     DeletedRoom { room: String },
 }
 
-impl Named {
+impl NamedObject {
     fn kind(&self) -> Option<ChangeKind> {
         match self {
-            Named::Record { .. } => Some(ChangeKind::Record),
-            Named::Service { .. } => Some(ChangeKind::Service),
-            Named::Election { .. } => Some(ChangeKind::Election),
-            Named::DeletedRoom { .. } => None,
+            NamedObject::Record { .. } => Some(ChangeKind::Record),
+            NamedObject::Service { .. } => Some(ChangeKind::Service),
+            NamedObject::Election { .. } => Some(ChangeKind::Election),
+            NamedObject::DeletedRoom { .. } => None,
         }
     }
 }
@@ -438,13 +439,13 @@ impl Named {
 /// The name of a changed object. The row is kept as long as its revision is in the journal.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NamedRow {
-    named: Named,
+    named: NamedObject,
 }
 
 /// Records in the journal that the current revision changes a named object.
-pub(crate) fn name<V: View>(context: &mut Context<'_, V>, named: Named) -> Result<(), Fatal> {
+pub(crate) fn record_name<V: View>(context: &mut Context<'_, V>, named: NamedObject) -> Result<(), Fatal> {
     let rev = context.rev;
-    let range = Group::of::<at::Named>(rev).range(context.space);
+    let range = KeyGroup::of::<at::Named>(rev).range(context.space);
     let index = match context.state.scan(&range.start, &range.end, true, 1)?.pop() {
         Some((key, _)) => at::Named::decode(&key)?.index + 1,
         None => 0,
@@ -458,17 +459,17 @@ pub(crate) fn name<V: View>(context: &mut Context<'_, V>, named: Named) -> Resul
 }
 
 /// Stores the name of the room that the current revision deletes.
-pub(crate) fn name_deleted_room<V: View>(context: &mut Context<'_, V>, room: &str) {
+pub(crate) fn record_deleted_room<V: View>(context: &mut Context<'_, V>, room: &str) {
     if context.version >= BUS {
-        let (rev, named) = (context.rev, Named::DeletedRoom { room: room.to_owned() });
+        let (rev, named) = (context.rev, NamedObject::DeletedRoom { room: room.to_owned() });
         context.put(at::Named { rev, index: 0 }, &NamedRow { named });
     }
 }
 
 /// Deletes the names and index rows of revisions before `kept_from`, after the journal was trimmed.
 pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
-    let from = Group::all::<at::Named>().range(context.space).start;
-    let to = Group::of::<at::Named>(kept_from).range(context.space).start;
+    let from = KeyGroup::all::<at::Named>().range(context.space).start;
+    let to = KeyGroup::of::<at::Named>(kept_from).range(context.space).start;
     if !context.state.scan(&from, &to, false, 1)?.is_empty() {
         context.state.delete_range(from, to);
     }

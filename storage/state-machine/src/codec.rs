@@ -161,7 +161,7 @@ pub fn form(bytes: &[u8]) -> Option<u8> {
 }
 
 /// Like [`encode`], but for a large value. Allocates `bytes` bytes in advance, so that the buffer need not grow.
-pub fn encode_of_about<T: Encode>(bytes: usize, kind: Kind, version: u8, value: &T) -> Vec<u8> {
+pub fn encode_with_capacity<T: Encode>(bytes: usize, kind: Kind, version: u8, value: &T) -> Vec<u8> {
     let mut buffer = Vec::with_capacity(bytes);
     append(&mut buffer, kind, version, value);
     buffer
@@ -170,12 +170,12 @@ pub fn encode_of_about<T: Encode>(bytes: usize, kind: Kind, version: u8, value: 
 fn append<T: Encode>(buffer: &mut Vec<u8>, kind: Kind, version: u8, value: &T) {
     buffer.extend_from_slice(&[kind.tag, version]);
     FORM.set((version, FORM_FIRST));
-    bincode::encode_into_writer(value, Appending(buffer), config()).expect("encoding into memory cannot fail");
+    bincode::encode_into_writer(value, VecWriter(buffer), config()).expect("encoding into memory cannot fail");
 }
 
-struct Appending<'a>(&'a mut Vec<u8>);
+struct VecWriter<'a>(&'a mut Vec<u8>);
 
-impl Writer for Appending<'_> {
+impl Writer for VecWriter<'_> {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result<(), EncodeError> {
         self.0.extend_from_slice(bytes);
@@ -201,7 +201,7 @@ pub(crate) fn known_form(bytes: &[u8]) -> u8 {
 
 /// Decodes a value of exactly this kind and version; trailing bytes are an error.
 pub fn decode<T: Decode<()>>(kind: Kind, version: u8, bytes: &[u8]) -> Result<T, DecodeError> {
-    whole(kind, decode_prefix(kind, version, bytes)?)
+    reject_trailing(kind, decode_prefix(kind, version, bytes)?)
 }
 
 /// Like `decode`, but the value borrows from `bytes`.
@@ -211,10 +211,10 @@ pub fn borrow_decode<'a, T: BorrowDecode<'a, ()>>(kind: Kind, version: u8, bytes
         kind,
         reason: error.to_string(),
     })?;
-    whole(kind, (value, rest.len() - used))
+    reject_trailing(kind, (value, rest.len() - used))
 }
 
-fn whole<T>(kind: Kind, (value, rest): (T, usize)) -> Result<T, DecodeError> {
+fn reject_trailing<T>(kind: Kind, (value, rest): (T, usize)) -> Result<T, DecodeError> {
     if rest != 0 {
         return Err(DecodeError {
             kind,
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_without_new_fields_is_written_as_ever() {
+    fn value_without_new_fields_keeps_its_encoding() {
         let name = || OldPart { name: "n".to_owned() };
         let old = Old {
             parts: vec![name(), name()],
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_who_does_not_know_a_field_gets_the_rest() {
+    fn encoding_for_an_older_version_omits_new_fields() {
         let encoded = |version| encode_formed_for(version, Kind::ENVELOPE, &new(Some(7)));
         assert_eq!(encoded(3), encode_formed(Kind::ENVELOPE, &new(None)));
         assert_eq!(encoded(4), encode_formed(Kind::ENVELOPE, &new(Some(7))));

@@ -5,8 +5,8 @@ use bincode::{BorrowDecode, Decode, Encode};
 
 use crate::apply::timers::Tick;
 use crate::apply::{
-    Acquired, Act, Again, Changed, Context, Deleted, DirectRoom, Joined, Ran, Renewed, Replay, Response, Rules,
-    SendAnswer, SessionCreated, Swept, Traits, VersionRaised,
+    Acquired, AppliedAny, Changed, CommandProperties, Context, Deleted, DirectRoom, Idempotent, Joined, Renewed,
+    ReplayContext, Response, Rules, SendResponse, SessionCreated, Swept, TypedCommand, VersionRaised,
 };
 use crate::audit::{KeepAudit, NoteAudit};
 use crate::bans::BanUser;
@@ -39,7 +39,7 @@ use crate::rejection::{Rejection, Stop};
 use crate::reports::{CloseReport, ReportMessage};
 use crate::retention::TrimRoom;
 use crate::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
-use crate::rows::Decided;
+use crate::rows::StoredResult;
 use crate::services::{DeleteInstance, Instance, PutInstance};
 use crate::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::threads::ReadThread;
@@ -74,7 +74,7 @@ impl<'a> PackedEntry<'a> {
         /// An upper bound for a command's length prefix. The entry's header is counted as twice this size.
         const OVERHEAD_BYTES: usize = 16;
         let bytes: usize = self.commands.iter().map(|command| command.len() + OVERHEAD_BYTES).sum();
-        codec::encode_of_about(2 * OVERHEAD_BYTES + bytes, Kind::PACKED_ENTRY, Self::VERSION, self)
+        codec::encode_with_capacity(2 * OVERHEAD_BYTES + bytes, Kind::PACKED_ENTRY, Self::VERSION, self)
     }
 
     pub fn decode(bytes: &'a [u8]) -> Result<Self, DecodeError> {
@@ -117,7 +117,7 @@ impl Envelope {
     }
 
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let kind = match is_patient(bytes) {
+        let kind = match is_delayable(bytes) {
             true => Kind::PATIENT_ENVELOPE,
             false => Kind::ENVELOPE,
         };
@@ -126,7 +126,7 @@ impl Envelope {
 }
 
 /// Returns whether an encoded envelope may be delayed briefly, so that many such commands share one log entry.
-pub fn is_patient(envelope: &[u8]) -> bool {
+pub fn is_delayable(envelope: &[u8]) -> bool {
     envelope.first() == Some(&Kind::PATIENT_ENVELOPE.tag)
 }
 
@@ -194,7 +194,7 @@ pub enum Patch<T> {
 
 /// The node, and the run of its process, on which a client waits for a lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct Home {
+pub struct WaiterNode {
     pub node: u64,
     pub run: RunId,
 }
@@ -208,13 +208,13 @@ macro_rules! key {
         false
     };
     (keyed keep $command:ident, $answer:expr, $now_ms:expr) => {
-        Some(<$command as Again>::keep($answer, $now_ms))
+        Some(<$command as Idempotent>::to_record($answer, $now_ms))
     };
     (once keep $command:ident, $answer:expr, $now_ms:expr) => {
         None
     };
     (keyed again $command:ident, $kept:ident, $now:ident) => {
-        Again::again($command, $kept, $now).map(Response::from)
+        Idempotent::replay($command, $kept, $now).map(Response::from)
     };
     (once again $command:ident, $kept:ident, $now:ident) => {{
         let _ = $command;
@@ -238,15 +238,15 @@ macro_rules! commands {
                 }
             }
 
-            impl Act for $command {
+            impl TypedCommand for $command {
                 type Answer = $answer;
             }
         )*
 
         impl Command {
-            pub fn traits(&self) -> Traits {
+            pub fn traits(&self) -> CommandProperties {
                 match self {
-                    $(Command::$command(_) => <$command as Rules>::TRAITS,)*
+                    $(Command::$command(_) => <$command as Rules>::PROPERTIES,)*
                 }
             }
 
@@ -266,17 +266,17 @@ macro_rules! commands {
 
             /// Applies the command. If `keep` is true, the result includes the value to store under the idempotency
             /// key.
-            pub(crate) fn apply<V: View>(self, context: &mut Context<'_, V>, keep: bool) -> Result<Ran, Stop> {
+            pub(crate) fn apply<V: View>(self, context: &mut Context<'_, V>, keep: bool) -> Result<AppliedAny, Stop> {
                 match self {
                     $(Command::$command(command) => {
                         let done = Rules::apply(command, context)?;
                         let kept = keep.then(|| key!($key keep $command, &done.answer, context.now_ms())).flatten();
-                        Ok(Ran { response: done.answer.into(), replayed: done.replayed, kept })
+                        Ok(AppliedAny { response: done.answer.into(), replayed: done.replayed, dedup_result: kept })
                     })*
                 }
             }
 
-            pub(crate) fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Response, Stop> {
+            pub(crate) fn again<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Response, Stop> {
                 match self {
                     $(Command::$command(command) => key!($key again command, kept, now),)*
                 }
@@ -299,7 +299,7 @@ commands! {
     DeleteRoom -> Deleted, keyed;
     PutMember -> Joined, keyed;
     RemoveMember -> Deleted, keyed;
-    SendMessages -> SendAnswer, keyed;
+    SendMessages -> SendResponse, keyed;
     RaiseVersion -> VersionRaised, keyed;
     EditMessage -> Box<Message>, keyed;
     RedactMessage -> Deleted, keyed;

@@ -15,22 +15,22 @@ use std::ops::RangeInclusive;
 use bincode::{Decode, Encode};
 
 pub use self::dead::{DEAD_MAX, DeadRow, Requeue, Requeued};
-pub(crate) use self::deliveries::TAKE_LOOKS_MAX;
+pub(crate) use self::deliveries::TAKE_SCAN_MAX;
 pub use self::deliveries::{DELIVERIES_MAX, Peek, Peeked, SettleDeliveries, TakeDeliveries, Taken};
 pub use self::refusal::QueueRefusal;
-pub use self::shown::{DeliveryState, GetQueue, Letter, ListLetters, ListQueues, QueueInfo};
+pub use self::shown::{DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, QueueInfo};
 pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
-use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits};
-use crate::changes::{Filter, Start, Wanted};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
+use crate::changes::{ChangeSelector, Filter, Start};
 use crate::event::Topic;
 use crate::hooks::{self, Hook};
 use crate::ids::{Position, Revision, SpaceId};
 use crate::journal::{self, Touched};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::names;
-use crate::read::{Reader, Who};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::{Decided, Row};
+use crate::rows::{Row, StoredResult};
 use crate::version::BUS;
 use crate::view::{Overlay, View};
 
@@ -49,7 +49,7 @@ pub enum QueueKind {
 }
 
 impl QueueKind {
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             QueueKind::Group => "group",
             QueueKind::Hook => "hook",
@@ -76,7 +76,7 @@ impl Queue {
     }
 
     pub(crate) fn check(&self) -> Result<(), Rejection> {
-        names::check(self.kind.word(), &self.name)
+        names::check(self.kind.as_str(), &self.name)
     }
 
     pub(crate) fn key(&self) -> at::Queue<'_> {
@@ -88,7 +88,11 @@ impl Queue {
 
     /// Returns the queue if the caller may manage it. Admins and services manage all queues, and other users only their
     /// own hooks.
-    pub(crate) fn find<V: View + ?Sized>(&self, read: &Reader<'_, V>, who: &Who) -> Result<QueueRow, Stop> {
+    pub(crate) fn find<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+    ) -> Result<QueueRow, Stop> {
         if self.kind == QueueKind::Group {
             who.check_bus()?;
         }
@@ -114,7 +118,7 @@ pub struct QueueRow {
 }
 
 impl QueueRow {
-    pub(crate) fn is_managed_by(&self, who: &Who) -> bool {
+    pub(crate) fn is_managed_by(&self, who: &AuthenticatedCaller) -> bool {
         who.may_use_bus() || self.hook.as_ref().is_some_and(|hook| hook.maker == who.id)
     }
 }
@@ -125,13 +129,13 @@ pub struct PutGroup {
     pub group: String,
     /// Where the group starts reading. If `None`, a new group starts now and an existing group keeps its position.
     pub position: Option<Start>,
-    pub wanted: Wanted,
+    pub wanted: ChangeSelector,
     pub visibility_ms: u64,
     pub attempts_max: u32,
 }
 
 impl Rules for PutGroup {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: false,
@@ -139,13 +143,13 @@ impl Rules for PutGroup {
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("group", &self.group)?;
-        check_within("visibility_ms", self.visibility_ms, VISIBILITY_MS)?;
-        check_within("attempts_max", self.attempts_max, ATTEMPTS)?;
+        check_range("visibility_ms", self.visibility_ms, VISIBILITY_MS)?;
+        check_range("attempts_max", self.attempts_max, ATTEMPTS)?;
         self.wanted.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Box<QueueInfo>>, Stop> {
-        context.who.check_bus()?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<QueueInfo>>, Stop> {
+        context.caller.check_bus()?;
         let queue = Queue::group(self.group);
         let row = QueueRow {
             id: context.rev,
@@ -155,25 +159,25 @@ impl Rules for PutGroup {
             attempts_max: self.attempts_max,
             hook: None,
         };
-        put(context, &queue, row, self.position).map(Done::new)
+        put(context, &queue, row, self.position).map(Applied::new)
     }
 }
 
-impl Again for PutGroup {
-    fn keep(_: &Box<QueueInfo>, _now_ms: u64) -> Decided {
-        Decided::Changed
+impl Idempotent for PutGroup {
+    fn to_record(_: &Box<QueueInfo>, _now_ms: u64) -> StoredResult {
+        StoredResult::Changed
     }
 
-    fn again<V: View>(&self, _kept: Decided, now: &mut Replay<'_, V>) -> Result<Box<QueueInfo>, Stop> {
-        present(&Queue::group(&self.group), &now.read(), now.who)
+    fn replay<V: View>(&self, _kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<QueueInfo>, Stop> {
+        current_info(&Queue::group(&self.group), &now.read(), now.who)
     }
 }
 
 /// Returns the queue's current settings and status.
-pub(crate) fn present<V: View + ?Sized>(
+pub(crate) fn current_info<V: View + ?Sized>(
     queue: &Queue,
     read: &Reader<'_, V>,
-    who: &Who,
+    who: &AuthenticatedCaller,
 ) -> Result<Box<QueueInfo>, Stop> {
     let (row, system) = (queue.find(read, who)?, read.system()?);
     Ok(Box::new(QueueInfo::of(read, system.revision, &queue.name, row)?))
@@ -192,7 +196,7 @@ pub(crate) fn put<V: View>(
         None | Some(Start::Now) => Position::after(context.system.epoch, context.space, context.rev),
         Some(start) => {
             let position = start.position(&context.read(), &context.system)?;
-            journal::check_place(context, position)?;
+            journal::check_cursor(context, position)?;
             position
         }
     };
@@ -204,7 +208,7 @@ pub(crate) fn put<V: View>(
                 let info = QueueInfo::of(&context.read(), context.system.revision, &queue.name, old)?;
                 return Ok(Box::new(info));
             }
-            context.read().must(at::Window { queue: row.id })?
+            context.read().require(at::Window { queue: row.id })?
         }
         None if all(&context.read(), queue.kind)?.len() >= QUEUES_MAX => {
             let (kind, queues_max) = (queue.kind, QUEUES_MAX as u64);
@@ -214,7 +218,7 @@ pub(crate) fn put<V: View>(
     };
     match start {
         Some(_) => window.move_to(cursor),
-        None => window.retain(|item| row.filter.admits(item)),
+        None => window.retain(|item| row.filter.matches(item)),
     }
     context.put(at::Window { queue: row.id }, &window);
     save(context, queue, &row);
@@ -223,16 +227,16 @@ pub(crate) fn put<V: View>(
 
 pub(crate) fn save<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) {
     context.put(queue.key(), row);
-    announce(context, queue);
+    notify_changed(context, queue);
 }
 
 /// Stores the queue's window and wakes the consumers that wait for deliveries. This takes no revision.
 fn save_window<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow, window: &WindowRow) {
-    context.put_unseen(at::Window { queue: row.id }, window);
+    context.put_invisible(at::Window { queue: row.id }, window);
     context.wake(Topic::queue(queue));
 }
 
-fn announce<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
+fn notify_changed<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
     context.touch(Touched::Queues);
     context.wake(Topic::queue(queue));
     if queue.kind == QueueKind::Hook {
@@ -242,7 +246,7 @@ fn announce<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
 
 /// Returns all queues of one kind, ordered by name.
 pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>, kind: QueueKind) -> Result<Vec<(Queue, QueueRow)>, Fatal> {
-    let range = Group::of::<at::Queue>(kind as u32).range(read.space);
+    let range = KeyGroup::of::<at::Queue>(kind as u32).range(read.space);
     let pairs = read.view.scan(&range.start, &range.end, false, QUEUES_MAX)?;
     let decoded = pairs.iter().map(|(key, value)| {
         let name = at::Queue::decode(key)?.name.to_owned();
@@ -258,7 +262,7 @@ pub struct DeleteQueue {
 }
 
 impl Rules for DeleteQueue {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -268,28 +272,28 @@ impl Rules for DeleteQueue {
         self.queue.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let row = self.queue.find(&context.read(), &context.who)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let row = self.queue.find(&context.read(), &context.caller)?;
         context.check_conditions(Some(row.rev))?;
         delete(context, &self.queue, &row)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
 fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<(), Fatal> {
     context.delete(queue.key());
     context.delete(at::Window { queue: row.id });
-    announce(context, queue);
-    context.delete_if_any(&Group::of::<at::Dead>(row.id))
+    notify_changed(context, queue);
+    context.delete_if_any(&KeyGroup::of::<at::Dead>(row.id))
 }
 
 /// Prepares the queues for a new epoch after a restore. Ends all leases and pauses all hooks, so that a test copy of
 /// the store does not call real receivers.
-pub(crate) fn begin_new_life<V: View>(state: &mut Overlay<V>, space: SpaceId) -> Result<(), Fatal> {
+pub(crate) fn begin_new_epoch<V: View>(state: &mut Overlay<V>, space: SpaceId) -> Result<(), Fatal> {
     for kind in [QueueKind::Group, QueueKind::Hook] {
         for (queue, mut row) in all(&Reader { view: &*state, space }, kind)? {
             let key = at::Window { queue: row.id };
-            let mut window = Reader { view: &*state, space }.must(key)?;
+            let mut window = Reader { view: &*state, space }.require(key)?;
             window.change_runner(None);
             state.put(key.encode(space), window.to_bytes());
             if let Some(hook) = &mut row.hook {
@@ -301,7 +305,7 @@ pub(crate) fn begin_new_life<V: View>(state: &mut Overlay<V>, space: SpaceId) ->
     Ok(())
 }
 
-pub(crate) fn check_within<T: PartialOrd + std::fmt::Display>(
+pub(crate) fn check_range<T: PartialOrd + std::fmt::Display>(
     what: &str,
     value: T,
     allowed: RangeInclusive<T>,

@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 
 use crate::apply::Context;
 use crate::ids::{Revision, SpaceId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::read::Reader;
 use crate::rejection::Fatal;
 use crate::rows::Row;
@@ -33,12 +33,12 @@ pub struct ContentRow {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct KeptRow {
+pub struct ContentByRevisionRow {
     content: Content,
 }
 
 /// Returns whether any file has this content.
-pub fn is_kept<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
+pub fn is_referenced<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
     Ok(Reader { view, space }.row(at::Content { digest })?.is_some())
 }
 
@@ -50,29 +50,34 @@ pub fn after<V: View + ?Sized>(
     limit: usize,
 ) -> Result<Vec<(Revision, Content)>, Fatal> {
     let since = Revision(after.0.saturating_add(1));
-    let end = Group::all::<at::Kept>().range(space).end;
+    let end = KeyGroup::all::<at::Kept>().range(space).end;
     let rows = view.scan(&at::Kept { since }.encode(space), &end, false, limit)?;
     rows.iter()
-        .map(|(key, value)| Ok((at::Kept::decode(key)?.since, KeptRow::from_bytes(value)?.content)))
+        .map(|(key, value)| {
+            Ok((
+                at::Kept::decode(key)?.since,
+                ContentByRevisionRow::from_bytes(value)?.content,
+            ))
+        })
         .collect()
 }
 
 /// Returns the last revision that [`after`] would list, or `None` if no content is stored.
 pub fn newest<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
-    let range = Group::all::<at::Kept>().range(space);
+    let range = KeyGroup::all::<at::Kept>().range(space);
     let last = view.scan(&range.start, &range.end, true, 1)?.pop();
     last.map(|(key, _)| Ok(at::Kept::decode(&key)?.since)).transpose()
 }
 
 /// Adds a reference from a file to the content. Call it at most once per command.
-pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, content: Content) -> Result<(), Fatal> {
+pub(crate) fn add_reference<V: View>(context: &mut Context<'_, V>, content: Content) -> Result<(), Fatal> {
     let (digest, since) = (content.digest, context.rev);
     let mut row = context
         .read()
         .row(at::Content { digest })?
         .unwrap_or(ContentRow { since, files: 0 });
     if row.files == 0 {
-        context.put(at::Kept { since }, &KeptRow { content });
+        context.put(at::Kept { since }, &ContentByRevisionRow { content });
     }
     row.files += 1;
     context.put(at::Content { digest }, &row);
@@ -81,7 +86,7 @@ pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, content: Content) -> R
 
 /// Removes a file's reference to the content. Deletes the content's rows with the last reference.
 pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<(), Fatal> {
-    let mut row = context.read().must(at::Content { digest })?;
+    let mut row = context.read().require(at::Content { digest })?;
     row.files -= 1;
     if row.files > 0 {
         context.put(at::Content { digest }, &row);

@@ -2,16 +2,16 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, DirectRoom, Done, Replay, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, DirectRoom, Idempotent, ReplayContext, Rules};
 use crate::entity::{Role, Room, RoomKind};
 use crate::ids::{RoomId, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::read::{Named, Reader};
-use crate::refusal::{Gone, Refusal};
+use crate::read::{Reader, ResolvedUser};
+use crate::refusal::{EntityKind, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rooms::{self, Beginning};
-use crate::rows::{Decided, RoomRow, Row, UserRoomRow};
+use crate::rooms::{self, NewRoom};
+use crate::rows::{RoomRow, Row, StoredResult, UserRoomRow};
 use crate::version::MODERATION;
 use crate::view::View;
 use crate::{blocks, names};
@@ -29,17 +29,19 @@ pub struct OpenDirect {
 }
 
 /// The prefix of the names that the server generates for direct rooms.
-const NAME_BEGIN: &str = "direct:";
+const NAME_PREFIX: &str = "direct:";
 
 /// Returns whether a room name is reserved for the direct rooms that the server creates.
 pub(crate) fn is_reserved(name: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let parts = name.strip_prefix(NAME_BEGIN).map(|rest| rest.split(':').all(is_number));
+    let parts = name
+        .strip_prefix(NAME_PREFIX)
+        .map(|rest| rest.split(':').all(is_number));
     parts == Some(true)
 }
 
 impl Rules for OpenDirect {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: true,
         frees_space: false,
@@ -49,24 +51,26 @@ impl Rules for OpenDirect {
         names::check("user", &self.user)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<DirectRoom>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<DirectRoom>, Stop> {
         let read = context.read();
-        let named = read.user_in_path(&self.user)?;
-        let (user, other) = (context.who.id, named.id);
+        let named = read.require_user(&self.user)?;
+        let (user, other) = (context.caller.id, named.id);
         let (one, two) = (user.min(other), user.max(other));
         let place = at::Direct { one, two };
         let noted = match read.row(place)? {
-            Some(DirectRow { room }) => shared(&read, room, [&context.who.name, &named.name], [user, other])?,
+            Some(DirectRow { room }) => {
+                room_with_both(&read, room, [&context.caller.name, &named.name], [user, other])?
+            }
             None => None,
         };
         let is_noted = noted.is_some();
         let found = match noted {
             // Fall back to the oldest direct room that the two users created with an explicit name.
-            None if user != other => oldest(&read, (user, &context.who.name), &named)?,
+            None if user != other => oldest(&read, (user, &context.caller.name), &named)?,
             noted => noted,
         };
         if found.is_none() {
-            blocks::check(&read, &context.who, &named)?;
+            blocks::check(&read, &context.caller, &named)?;
         }
         context.check_conditions(found.as_ref().map(|room| room.rev))?;
         if user == UserId::ROOT || user == other {
@@ -74,35 +78,35 @@ impl Rules for OpenDirect {
         }
         if let Some(room) = found {
             if !is_noted {
-                context.put_unseen(place, &DirectRow { room: room.id });
+                context.put_invisible(place, &DirectRow { room: room.id });
             }
-            return Ok(Done::new(DirectRoom { room, created: false }));
+            return Ok(Applied::new(DirectRoom { room, created: false }));
         }
-        let mut name = format!("{NAME_BEGIN}{one}:{two}");
+        let mut name = format!("{NAME_PREFIX}{one}:{two}");
         for n in 2.. {
             if context.read().room_named(&name)?.is_none() {
                 break;
             }
-            name = format!("{NAME_BEGIN}{one}:{two}:{n}");
+            name = format!("{NAME_PREFIX}{one}:{two}:{n}");
         }
         let members = vec![
-            (context.who.name.clone(), user, Role::Owner),
+            (context.caller.name.clone(), user, Role::Owner),
             (named.name, other, Role::Owner),
         ];
-        let beginning = Beginning {
+        let beginning = NewRoom {
             name,
             kind: RoomKind::Direct,
             title: None,
             attributes: None,
         };
-        let room = rooms::begin(context, beginning, &members)?;
+        let room = rooms::insert(context, beginning, &members)?;
         context.put(place, &DirectRow { room: room.id });
-        Ok(Done::new(DirectRoom { room, created: true }))
+        Ok(Applied::new(DirectRoom { room, created: true }))
     }
 }
 
 /// Returns the room if both users are members of it.
-fn shared<V: View + ?Sized>(
+fn room_with_both<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     names: [&str; 2],
@@ -122,12 +126,12 @@ fn shared<V: View + ?Sized>(
 fn oldest<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (user, name): (UserId, &str),
-    other: &Named,
+    other: &ResolvedUser,
 ) -> Result<Option<Room>, Fatal> {
-    let range = Group::of::<at::UserRoom>(user).range(read.space);
+    let range = KeyGroup::of::<at::UserRoom>(user).range(read.space);
     let mut found: Option<RoomId> = None;
     for (key, value) in read.view.scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX)? {
-        let (at::UserRoom { room: room_name, .. }, row) = (Place::decode(&key)?, UserRoomRow::from_bytes(&value)?);
+        let (at::UserRoom { room: room_name, .. }, row) = (RowKey::decode(&key)?, UserRoomRow::from_bytes(&value)?);
         let direct = read
             .room_named(room_name)?
             .filter(|found| found.room == row.room && found.kind == RoomKind::Direct);
@@ -139,30 +143,30 @@ fn oldest<V: View + ?Sized>(
         }
     }
     match found {
-        Some(room) => shared(read, room, [name, &other.name], [user, other.id]),
+        Some(room) => room_with_both(read, room, [name, &other.name], [user, other.id]),
         None => Ok(None),
     }
 }
 
-impl Again for OpenDirect {
-    fn keep(DirectRoom { room, created }: &DirectRoom, _now_ms: u64) -> Decided {
+impl Idempotent for OpenDirect {
+    fn to_record(DirectRoom { room, created }: &DirectRoom, _now_ms: u64) -> StoredResult {
         let (id, rev) = (room.id, room.rev);
         match created {
-            true => Decided::RoomCreated {
+            true => StoredResult::RoomCreated {
                 id,
                 rev,
                 at_ms: room.created_at_ms,
                 members: room.member_count,
             },
-            false => Decided::RoomUpdated { id, rev },
+            false => StoredResult::RoomUpdated { id, rev },
         }
     }
 
     /// Returns the room in its current state.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<DirectRoom, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<DirectRoom, Stop> {
         let (id, rev, created) = match kept {
-            Decided::RoomCreated { id, rev, .. } => (id, rev, true),
-            Decided::RoomUpdated { id, rev } => (id, rev, false),
+            StoredResult::RoomCreated { id, rev, .. } => (id, rev, true),
+            StoredResult::RoomUpdated { id, rev } => (id, rev, false),
             _ => return Err(Refusal::KeyUsed.into()),
         };
         let read = now.read();
@@ -171,7 +175,11 @@ impl Again for OpenDirect {
                 room: RoomRow::entity(row, id, &read.tail(id)?),
                 created,
             }),
-            None => Err(Refusal::GoneSince { what: Gone::Room, rev }.into()),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::Room,
+                rev,
+            }
+            .into()),
         }
     }
 }

@@ -1,17 +1,17 @@
 //! The directory of rooms that any user may join.
 
 use crate::entity::Room;
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, Listed, State, check_limit};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::rows::{RoomNameRow, Row};
 use crate::view::successor;
 
 /// The maximum number of rooms that one query scans. A page that is not full may therefore have a next page.
-const LOOKED_AT_MAX: usize = 20_000;
+const SCAN_ROOMS_MAX: usize = 20_000;
 /// The number of rooms read per scan.
-const AT_ONCE: usize = 1000;
-const WANTED_BYTES_MAX: usize = 256;
+const ROWS_PER_SCAN: usize = 1000;
+const QUERY_BYTES_MAX: usize = 256;
 
 /// Searches the rooms that any user may join. Results are ordered by name. For all users.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,33 +22,33 @@ pub struct FindRooms {
     pub limit: u32,
 }
 
-impl Ask for FindRooms {
-    type Answer = Listed<Room>;
+impl TypedQuery for FindRooms {
+    type Answer = ListPage<Room>;
 
     fn may_take_long(&self) -> bool {
         true
     }
 
     fn check(&self) -> Result<(), Rejection> {
-        if self.wanted.len() > WANTED_BYTES_MAX {
-            let detail = format!("q must be at most {WANTED_BYTES_MAX} bytes");
+        if self.wanted.len() > QUERY_BYTES_MAX {
+            let detail = format!("q must be at most {QUERY_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, .. }: &State<'_>) -> Result<Listed<Room>, Stop> {
+    fn answer(&mut self, QueryContext { read, .. }: &QueryContext<'_>) -> Result<ListPage<Room>, Stop> {
         let wanted = self.wanted.to_lowercase();
-        let range = Group::all::<at::RoomName>().range(read.space);
+        let range = KeyGroup::all::<at::RoomName>().range(read.space);
         let mut from = match &self.after {
             Some(name) => successor(&at::RoomName { name }.encode(read.space)),
             None => range.start,
         };
         let (mut items, mut looked_at) = (Vec::new(), 0);
         loop {
-            let rows = read.view.scan(&from, &range.end, false, AT_ONCE)?;
+            let rows = read.view.scan(&from, &range.end, false, ROWS_PER_SCAN)?;
             for (key, value) in &rows {
-                let at::RoomName { name } = Place::decode(key)?;
+                let at::RoomName { name } = RowKey::decode(key)?;
                 looked_at += 1;
                 let found = RoomNameRow::from_bytes(value).map_err(Fatal::from)?;
                 if found.is_open() {
@@ -58,14 +58,14 @@ impl Ask for FindRooms {
                         items.push(row.entity(found.room, &read.tail(found.room)?));
                     }
                 }
-                if items.len() == self.limit as usize || looked_at == LOOKED_AT_MAX {
+                if items.len() == self.limit as usize || looked_at == SCAN_ROOMS_MAX {
                     let next = Some(name.to_owned());
-                    return Ok(Listed { items, next });
+                    return Ok(ListPage { items, next });
                 }
             }
             match rows.last() {
-                Some((last, _)) if rows.len() == AT_ONCE => from = successor(last),
-                _ => return Ok(Listed { items, next: None }),
+                Some((last, _)) if rows.len() == ROWS_PER_SCAN => from = successor(last),
+                _ => return Ok(ListPage { items, next: None }),
             }
         }
     }

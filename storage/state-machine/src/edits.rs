@@ -6,18 +6,18 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Deleted, Done, InRoom, Replay, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules};
 use crate::codec::Since;
 use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq};
-use crate::keys::{self, Group, Place, at};
+use crate::keys::{self, KeyGroup, RowKey, at};
 use crate::limits::MESSAGE_REVISIONS_MAX;
-use crate::mentions::{Mentions, Site};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
-use crate::refusal::{Gone, Refusal};
+use crate::mentions::{Mentions, MessageLocation};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::refusal::{EntityKind, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, MessageRevisionRow, Row};
+use crate::rows::{MessageRevisionRow, Row, StoredResult};
 use crate::version::{LOCKS_SESSIONS_EDITS, RECEIPTS};
 use crate::view::View;
 use crate::{blocks, fields, files, mentions, names};
@@ -33,7 +33,7 @@ pub struct EditMessage {
 }
 
 impl Rules for EditMessage {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: false,
@@ -48,25 +48,25 @@ impl Rules for EditMessage {
         fields::text(&self.text)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Box<Message>>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<Message>>, Stop> {
         edit(context, self)
     }
 }
 
-impl Again for EditMessage {
-    fn keep(message: &Box<Message>, _now_ms: u64) -> Decided {
-        Decided::MessageEdited { rev: message.rev }
+impl Idempotent for EditMessage {
+    fn to_record(message: &Box<Message>, _now_ms: u64) -> StoredResult {
+        StoredResult::MessageEdited { rev: message.rev }
     }
 
     /// Returns the message in its current state, because the original response is not stored.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Box<Message>, Stop> {
-        let Decided::MessageEdited { rev } = kept else {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Message>, Stop> {
+        let StoredResult::MessageEdited { rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
         match now.read().message_named(&self.room, self.seq, rev)? {
             Some(message) => Ok(Box::new(message)),
             None => Err(Refusal::GoneSince {
-                what: Gone::Message,
+                what: EntityKind::Message,
                 rev,
             }
             .into()),
@@ -83,7 +83,7 @@ pub struct RedactMessage {
 }
 
 impl Rules for RedactMessage {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: true,
@@ -93,7 +93,7 @@ impl Rules for RedactMessage {
         names::check("room", &self.room)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         redact(context, &self.room, self.seq)
     }
 }
@@ -107,8 +107,8 @@ pub struct ListRevisions {
     pub limit: u32,
 }
 
-impl Ask for ListRevisions {
-    type Answer = Listed<MessageRevision, Revision>;
+impl TypedQuery for ListRevisions {
+    type Answer = ListPage<MessageRevision, Revision>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -119,27 +119,27 @@ impl Ask for ListRevisions {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.message_in_path(&found, &self.room, self.seq)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
         let (room, seq) = (found.room, self.seq);
         let after = self
             .after
             .map(|rev| at::MessageRevision { room, seq, rev }.encode(read.space));
         let revision = |key: &[u8], value: &[u8]| {
             let MessageRevisionRow { text, at_ms, .. } = MessageRevisionRow::from_bytes(value)?;
-            let at::MessageRevision { rev, .. } = Place::decode(key)?;
+            let at::MessageRevision { rev, .. } = RowKey::decode(key)?;
             Ok(Some(MessageRevision { rev, text, at_ms }))
         };
-        let group = Group::of::<at::MessageRevision>((room, seq));
+        let group = KeyGroup::of::<at::MessageRevision>((room, seq));
         Ok(list(read, group, after, self.limit, revision, |last| last.rev)?)
     }
 }
 
 // ---- Helpers ----
 
-fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<Done<Box<Message>>, Stop> {
+fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<Applied<Box<Message>>, Stop> {
     let EditMessage {
         room: room_name,
         seq,
@@ -151,12 +151,12 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<D
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
-    let found = read.room_in_path(&room_name)?;
-    let mut row = read.message_in_path(&found, &room_name, seq)?;
-    let own = row.sender == context.who.id || context.who.is_admin();
-    InRoom::of(&read, &context.who, &room_name, &found)?.check_edit(own)?;
-    blocks::check_direct(&read, &context.who, &found)?;
-    mentions::check_caller(context, &room_name, &found, mentions.0.iter())?;
+    let found = read.require_room(&room_name)?;
+    let mut row = read.require_message(&found, &room_name, seq)?;
+    let own = row.sender == context.caller.id || context.caller.is_admin();
+    RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
+    blocks::check_direct(&read, &context.caller, &found)?;
+    mentions::check_mention_room(context, &room_name, &found, mentions.0.iter())?;
     context.check_conditions(Some(row.rev))?;
     let Some(before) = row.text.take() else {
         return Err(Refusal::EditOfRedacted { room: room_name, seq }.into());
@@ -164,14 +164,14 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<D
 
     let room = found.room;
     let called = match mentions.0 {
-        Some(Mentions::Room) if row.thread.0.is_some() => return Err(Refusal::ThreadCallsRoom.into()),
-        Some(mentions) => Some(mentions::find(context, &room_name, &found, mentions, false)?),
+        Some(Mentions::Room) if row.thread.0.is_some() => return Err(Refusal::RoomMentionInThread.into()),
+        Some(mentions) => Some(mentions::resolve(context, &room_name, &found, mentions, false)?),
         None => None,
     };
     let called = called.filter(|called| called.text != row.mentions.0);
     if before == text && called.is_none() {
         row.text = Some(before);
-        return Ok(Done::new(Box::new(row.entity(room_name, seq))));
+        return Ok(Applied::new(Box::new(row.entity(room_name, seq))));
     }
 
     let number = match row.edited_at_ms {
@@ -192,29 +192,29 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<D
     context.put(at::MessageRevision { room, seq, rev }, &revision);
     if let Some(called) = called {
         let thread = row.thread.0;
-        let site = Site { room, thread, seq };
-        mentions::take_back(context, site, row.mentions.0.as_deref())?;
-        mentions::put_later(context, site, row.sender, &called);
+        let site = MessageLocation { room, thread, seq };
+        mentions::remove_all(context, site, row.mentions.0.as_deref())?;
+        mentions::add_to_existing(context, site, row.sender, &called);
         row.mentions = Since(called.text);
     }
     row.rev = context.rev;
     row.text = Some(text);
     row.edited_at_ms = Some(context.wall_ms);
     context.put(at::Message { room, seq }, &row);
-    context.tell_and_record(room, EventBody::Edited { seq })?;
-    Ok(Done::new(Box::new(row.entity(room_name, seq))))
+    context.emit_and_record(room, EventBody::Edited { seq })?;
+    Ok(Applied::new(Box::new(row.entity(room_name, seq))))
 }
 
-fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Done<Deleted>, Stop> {
+fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Applied<Deleted>, Stop> {
     let read = context.read();
-    let found = read.room_in_path(room_name)?;
-    let mut row = read.message_in_path(&found, room_name, seq)?;
+    let found = read.require_room(room_name)?;
+    let mut row = read.require_message(&found, room_name, seq)?;
     if row.redacted_at_ms.is_some() {
         let room = room_name.to_owned();
         return Err(Refusal::RedactedAlready { room, seq }.into());
     }
-    let own = row.sender == context.who.id;
-    InRoom::of(&read, &context.who, room_name, &found)?.check_redact(own)?;
+    let own = row.sender == context.caller.id;
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;
     context.check_conditions(Some(row.rev))?;
 
     let room = found.room;
@@ -222,21 +222,25 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
         context.delete_if_any(&group)?;
     }
     let thread = row.thread.0;
-    mentions::take_back(context, Site { room, thread, seq }, row.mentions.0.take().as_deref())?;
-    files::release_in(context, room, &std::mem::take(&mut row.files.0))?;
+    mentions::remove_all(
+        context,
+        MessageLocation { room, thread, seq },
+        row.mentions.0.take().as_deref(),
+    )?;
+    files::remove_references(context, room, &std::mem::take(&mut row.files.0))?;
     row.rev = context.rev;
     row.text = None;
     row.attributes = None;
     row.redacted_at_ms = Some(context.wall_ms);
     context.put(at::Message { room, seq }, &row);
-    context.tell_and_record(room, EventBody::Redacted { seq })?;
-    Ok(Done::new(Deleted))
+    context.emit_and_record(room, EventBody::Redacted { seq })?;
+    Ok(Applied::new(Deleted))
 }
 
 /// Returns the number of earlier texts of an edited message. The newest one stores that number, so they need not be
 /// counted.
 fn last_number<V: View>(context: &Context<'_, V>, room: RoomId, seq: Seq) -> Result<u32, Fatal> {
-    let range = Group::of::<at::MessageRevision>((room, seq)).range(context.space);
+    let range = KeyGroup::of::<at::MessageRevision>((room, seq)).range(context.space);
     let last = context.state.scan(&range.start, &range.end, true, 1)?;
     let Some((_, value)) = last.first() else {
         let detail = format!("message {seq} of room {room} was edited, and its earlier text is missing");

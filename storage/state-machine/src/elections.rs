@@ -9,16 +9,16 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits, timers};
-use crate::changes::{self, Named};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules, timers};
+use crate::changes::{self, NamedObject};
 use crate::event::Topic;
 use crate::ids::{FencingToken, Revision, UserId};
-use crate::keys::{Expiring, Group, Place, at};
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, Row};
+use crate::rows::{Row, StoredResult};
 use crate::ttl::Ttl;
 use crate::version::BUS;
 use crate::view::View;
@@ -43,7 +43,7 @@ pub struct Election {
 impl Election {
     /// Removes the data of all candidates except `id`. This saves memory, because every node holds the responses to
     /// thousands of renewals at once.
-    fn answer_to(mut self, id: &str) -> Self {
+    fn without_others_data(mut self, id: &str) -> Self {
         let others = self.candidates.iter_mut().filter(|candidate| candidate.id != id);
         others.for_each(|other| other.data = None);
         self
@@ -76,7 +76,7 @@ pub struct ElectionsRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ElectionRow {
     /// The revision that created the election. It is the key prefix of the election's candidates.
-    began: Revision,
+    created: Revision,
     rev: Revision,
     /// The revision in which the leader registered. All other candidates registered later.
     leader: Revision,
@@ -88,7 +88,7 @@ pub struct CandidateRow {
     /// The election's name. It is stored here because the expiry queue holds only numbers.
     election: String,
     caller: UserId,
-    shown: Candidate,
+    candidate: Candidate,
 }
 
 /// Registers a candidate, or renews its ttl.
@@ -102,7 +102,7 @@ pub struct PutCandidate {
 }
 
 impl Rules for PutCandidate {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         // This is usually a renewal, and a full disk must not make leaders lose their elections.
@@ -119,10 +119,10 @@ impl Rules for PutCandidate {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Election>, Stop> {
-        let mut race = Race::read(&context.read(), self.election)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Election>, Stop> {
+        let mut race = LoadedElection::read(&context.read(), self.election)?;
         race.remove_expired(context);
-        let known = race.own(&context.who, &self.id)?;
+        let known = race.find_own(&context.caller, &self.id)?;
         context.check_conditions(known.and(race.row).map(|row| row.rev))?;
         let candidate = Candidate {
             id: self.id.clone(),
@@ -134,26 +134,27 @@ impl Rules for PutCandidate {
             None => race.add(context, candidate)?,
         }
         race.save(context)?;
-        Ok(Done::new(
-            race.shown(&context.read(), context.now_ms())?.answer_to(&self.id),
+        Ok(Applied::new(
+            race.view(&context.read(), context.now_ms())?
+                .without_others_data(&self.id),
         ))
     }
 }
 
-impl Again for PutCandidate {
-    fn keep(_: &Election, _now_ms: u64) -> Decided {
-        Decided::Changed
+impl Idempotent for PutCandidate {
+    fn to_record(_: &Election, _now_ms: u64) -> StoredResult {
+        StoredResult::Changed
     }
 
     /// Returns the election's current state, so that a former leader is not told that it still leads.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Election, Stop> {
-        if kept != Decided::Changed {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Election, Stop> {
+        if kept != StoredResult::Changed {
             return Err(Refusal::KeyUsed.into());
         }
         let read = now.read();
-        Ok(Race::read(&read, self.election.clone())?
-            .shown(&read, now.now_ms)?
-            .answer_to(&self.id))
+        Ok(LoadedElection::read(&read, self.election.clone())?
+            .view(&read, now.now_ms)?
+            .without_others_data(&self.id))
     }
 }
 
@@ -165,7 +166,7 @@ pub struct DeleteCandidate {
 }
 
 impl Rules for DeleteCandidate {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -176,17 +177,17 @@ impl Rules for DeleteCandidate {
         names::check("id", &self.id)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let mut race = Race::read(&context.read(), self.election)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let mut race = LoadedElection::read(&context.read(), self.election)?;
         race.remove_expired(context);
-        let Some(place) = race.own(&context.who, &self.id)? else {
+        let Some(place) = race.find_own(&context.caller, &self.id)? else {
             let (election, id) = (race.name, self.id);
             return Err(Refusal::NoCandidate { election, id }.into());
         };
         context.check_conditions(race.row.map(|row| row.rev))?;
         race.remove(context, place);
         race.save(context)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -196,7 +197,7 @@ pub struct GetElection {
     pub election: String,
 }
 
-impl Ask for GetElection {
+impl TypedQuery for GetElection {
     type Answer = Election;
 
     fn may_take_long(&self) -> bool {
@@ -207,13 +208,13 @@ impl Ask for GetElection {
         names::check("election", &self.election)
     }
 
-    fn answer(&mut self, State { read, system, .. }: &State<'_>) -> Result<Election, Stop> {
-        Ok(Race::read(read, self.election.clone())?.shown(read, system.elapsed_ms)?)
+    fn answer(&mut self, QueryContext { read, system, .. }: &QueryContext<'_>) -> Result<Election, Stop> {
+        Ok(LoadedElection::read(read, self.election.clone())?.view(read, system.elapsed_ms)?)
     }
 }
 
 /// Returns whether the election has a live leader with this token.
-pub(crate) fn is_led_with<V: View + ?Sized>(
+pub(crate) fn has_leader_token<V: View + ?Sized>(
     read: &Reader<'_, V>,
     name: &str,
     token: FencingToken,
@@ -222,9 +223,9 @@ pub(crate) fn is_led_with<V: View + ?Sized>(
     let Some(row) = read.row(at::Election { name })?.filter(|row| row.token == token) else {
         return Ok(false);
     };
-    let (election, since) = (row.began, row.leader);
-    let leader = read.must(at::Candidate { election, since })?;
-    Ok(!leader.shown.ttl.is_over(now_ms))
+    let (election, since) = (row.created, row.leader);
+    let leader = read.require(at::Candidate { election, since })?;
+    Ok(!leader.candidate.ttl.is_expired(now_ms))
 }
 
 /// Removes an expired candidate. The same sweep may already have removed it together with another candidate.
@@ -232,31 +233,31 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, key: at::Candidate) 
     let Some(candidate) = context.read().row(key)? else {
         return Ok(());
     };
-    let mut race = Race::read(&context.read(), candidate.election)?;
+    let mut race = LoadedElection::read(&context.read(), candidate.election)?;
     race.remove_expired(context);
     race.save(context)
 }
 
 /// An election loaded into memory while a command works on it.
-struct Race {
+struct LoadedElection {
     name: String,
     row: Option<ElectionRow>,
     /// The candidates, in the order in which they registered.
     candidates: Vec<(at::Candidate, CandidateRow)>,
     /// The number of candidates when the election was loaded.
-    counted: usize,
+    initial_count: usize,
     /// Whether the election has changed in a way that readers can see.
     changed: bool,
 }
 
-impl Race {
+impl LoadedElection {
     fn read<V: View + ?Sized>(read: &Reader<'_, V>, name: String) -> Result<Self, Fatal> {
         let row = read.row(at::Election { name: &name })?;
         let mut candidates = Vec::new();
         if let Some(row) = row {
-            let (election, since) = (row.began, row.leader);
+            let (election, since) = (row.created, row.leader);
             let from = at::Candidate { election, since }.encode(read.space);
-            let to = Group::of::<at::Candidate>(election).range(read.space).end;
+            let to = KeyGroup::of::<at::Candidate>(election).range(read.space).end;
             for (key, value) in read.view.scan(&from, &to, false, CANDIDATES_MAX as usize)? {
                 candidates.push((at::Candidate::decode(&key)?, CandidateRow::from_bytes(&value)?));
             }
@@ -264,7 +265,7 @@ impl Race {
         Ok(Self {
             name,
             row,
-            counted: candidates.len(),
+            initial_count: candidates.len(),
             candidates,
             changed: false,
         })
@@ -272,8 +273,8 @@ impl Race {
 
     /// Returns the index of a candidate, or `None` if it does not exist. Refuses a caller who may not renew or withdraw
     /// it.
-    fn own(&self, who: &Who, id: &str) -> Result<Option<usize>, Stop> {
-        let place = self.candidates.iter().position(|(_, row)| row.shown.id == id);
+    fn find_own(&self, who: &AuthenticatedCaller, id: &str) -> Result<Option<usize>, Stop> {
+        let place = self.candidates.iter().position(|(_, row)| row.candidate.id == id);
         if place.is_some_and(|place| !who.is_admin() && self.candidates[place].1.caller != who.id) {
             let (election, id) = (self.name.clone(), id.to_owned());
             return Err(Refusal::CandidateOfAnother { election, id }.into());
@@ -292,7 +293,7 @@ impl Race {
             .into());
         }
         let key = at::Candidate {
-            election: self.row.map_or(context.rev, |row| row.began),
+            election: self.row.map_or(context.rev, |row| row.created),
             since: context.rev,
         };
         timers::set(
@@ -302,8 +303,8 @@ impl Race {
         )?;
         let row = CandidateRow {
             election: self.name.clone(),
-            caller: context.who.id,
-            shown,
+            caller: context.caller.id,
+            candidate: shown,
         };
         context.put(key, &row);
         self.candidates.push((key, row));
@@ -314,24 +315,24 @@ impl Race {
     fn renew<V: View>(&mut self, context: &mut Context<'_, V>, place: usize, shown: Candidate) -> Result<(), Stop> {
         let (key, row) = &mut self.candidates[place];
         let what = Expiring::Candidate(key.election, key.since);
-        timers::postpone(context, row.shown.ttl.expires_ms, shown.ttl.expires_ms, what)?;
-        self.changed |= row.shown.data != shown.data;
-        row.shown = shown;
-        context.put_unseen(*key, &*row);
+        timers::reschedule(context, row.candidate.ttl.expires_ms, shown.ttl.expires_ms, what)?;
+        self.changed |= row.candidate.data != shown.data;
+        row.candidate = shown;
+        context.put_invisible(*key, &*row);
         Ok(())
     }
 
     fn remove<V: View>(&mut self, context: &mut Context<'_, V>, place: usize) {
         let (key, row) = self.candidates.remove(place);
         let what = Expiring::Candidate(key.election, key.since);
-        timers::unset(context, row.shown.ttl.expires_ms, what);
+        timers::unset(context, row.candidate.ttl.expires_ms, what);
         context.delete(key);
         self.changed = true;
     }
 
     fn remove_expired<V: View>(&mut self, context: &mut Context<'_, V>) {
         for place in (0..self.candidates.len()).rev() {
-            if self.candidates[place].1.shown.ttl.is_over(context.now_ms()) {
+            if self.candidates[place].1.candidate.ttl.is_expired(context.now_ms()) {
                 self.remove(context, place);
             }
         }
@@ -344,12 +345,12 @@ impl Race {
         }
         let (name, rev) = (self.name.as_str(), context.rev);
         let mut all = context.read().row(at::Elections {})?.unwrap_or_default();
-        all.candidates = all.candidates + self.candidates.len() as u32 - self.counted as u32;
+        all.candidates = all.candidates + self.candidates.len() as u32 - self.initial_count as u32;
         let before = self.row;
         self.row = self.candidates.first().map(|(first, _)| {
             let stays = before.filter(|row| row.leader == first.since);
             ElectionRow {
-                began: first.election,
+                created: first.election,
                 rev,
                 leader: first.since,
                 token: stays.map_or(FencingToken::new(rev), |row| row.token),
@@ -365,12 +366,12 @@ impl Race {
         context.put(at::Elections {}, &all);
         context.wake(Topic::election(name));
         let election = name.to_owned();
-        Ok(changes::name(context, Named::Election { election })?)
+        Ok(changes::record_name(context, NamedObject::Election { election })?)
     }
 
-    fn shown<V: View + ?Sized>(self, read: &Reader<'_, V>, now_ms: u64) -> Result<Election, Fatal> {
-        let lives = |candidate: &Candidate| !candidate.ttl.is_over(now_ms);
-        let first = self.candidates.first().map(|(_, row)| &row.shown);
+    fn view<V: View + ?Sized>(self, read: &Reader<'_, V>, now_ms: u64) -> Result<Election, Fatal> {
+        let lives = |candidate: &Candidate| !candidate.ttl.is_expired(now_ms);
+        let first = self.candidates.first().map(|(_, row)| &row.candidate);
         let leader = first.filter(|first| lives(first)).zip(self.row);
         let leader = leader.map(|(first, row)| Leader {
             id: first.id.clone(),
@@ -381,7 +382,7 @@ impl Race {
             Some(row) => row.rev,
             None => read.row(at::Elections {})?.unwrap_or_default().emptied,
         };
-        let candidates = self.candidates.into_iter().map(|(_, row)| row.shown);
+        let candidates = self.candidates.into_iter().map(|(_, row)| row.candidate);
         Ok(Election {
             election: self.name,
             rev,

@@ -243,7 +243,7 @@ pub struct MessageRevision {
 pub struct Lock {
     pub lock: String,
     pub holder: Option<LockHolder>,
-    /// The waiters in order of arrival, at most [`crate::limits::LOCK_WAITERS_SHOWN_MAX`] of them.
+    /// The waiters in order of arrival, at most [`crate::limits::LOCK_WAITERS_LISTED_MAX`] of them.
     pub queue: Vec<LockWaiter>,
     /// The total number of waiters, including those not listed in `queue`.
     pub waiters: u32,

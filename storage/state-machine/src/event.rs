@@ -57,7 +57,7 @@ pub enum EventBody {
 
 /// The value of one field of a rendered event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fact<'a> {
+pub enum FieldValue<'a> {
     Text(&'a str),
     Number(u64),
     Flag(bool),
@@ -102,31 +102,34 @@ impl Event {
 impl EventBody {
     /// Returns the event's name and fields in a room's stream, without the room and revision. Returns `None` for sends,
     /// edits and redactions, which are rendered from the message itself.
-    pub fn told(&self) -> Option<(&'static str, Vec<(&'static str, Fact<'_>)>)> {
+    pub fn told(&self) -> Option<(&'static str, Vec<(&'static str, FieldValue<'_>)>)> {
         match self {
             EventBody::Messages { .. } | EventBody::Edited { .. } | EventBody::Redacted { .. } => None,
             EventBody::Member { user, role } => {
-                let mut facts = vec![("user", Fact::Text(user))];
-                facts.extend(role.map(|role| ("role", Fact::Text(role.word()))));
+                let mut facts = vec![("user", FieldValue::Text(user))];
+                facts.extend(role.map(|role| ("role", FieldValue::Text(role.word()))));
                 Some(("member", facts))
             }
             EventBody::Renamed { user, from, role } => Some((
                 "member",
                 vec![
-                    ("user", Fact::Text(user)),
-                    ("role", Fact::Text(role.word())),
-                    ("was", Fact::Text(from)),
+                    ("user", FieldValue::Text(user)),
+                    ("role", FieldValue::Text(role.word())),
+                    ("was", FieldValue::Text(from)),
                 ],
             )),
             EventBody::Banned { user, banned } => Some((
                 "member",
-                vec![("user", Fact::Text(user)), ("banned", Fact::Flag(*banned))],
+                vec![("user", FieldValue::Text(user)), ("banned", FieldValue::Flag(*banned))],
             )),
             EventBody::Room => Some(("room", Vec::new())),
-            EventBody::RoomDeleted => Some(("room", vec![("deleted", Fact::Flag(true))])),
+            EventBody::RoomDeleted => Some(("room", vec![("deleted", FieldValue::Flag(true))])),
             EventBody::Pin { seq, pinned } => Some((
                 "pin",
-                vec![("seq", Fact::Number(seq.0)), ("pinned", Fact::Flag(*pinned))],
+                vec![
+                    ("seq", FieldValue::Number(seq.0)),
+                    ("pinned", FieldValue::Flag(*pinned)),
+                ],
             )),
             EventBody::Reaction {
                 seq,
@@ -136,19 +139,19 @@ impl EventBody {
                 there,
             } => {
                 let mut facts = vec![
-                    ("seq", Fact::Number(seq.0)),
-                    ("key", Fact::Text(key)),
-                    ("user", Fact::Text(user)),
-                    ("count", Fact::Number(*count)),
+                    ("seq", FieldValue::Number(seq.0)),
+                    ("key", FieldValue::Text(key)),
+                    ("user", FieldValue::Text(user)),
+                    ("count", FieldValue::Number(*count)),
                 ];
-                facts.extend((!there).then_some(("removed", Fact::Flag(true))));
+                facts.extend((!there).then_some(("removed", FieldValue::Flag(true))));
                 Some(("reaction", facts))
             }
         }
     }
 
     /// Returns whether the event changes how a message is rendered.
-    pub(crate) fn rewrites(&self) -> bool {
+    pub(crate) fn modifies_message(&self) -> bool {
         matches!(self, EventBody::Edited { .. } | EventBody::Redacted { .. })
     }
 }
@@ -172,7 +175,7 @@ pub enum Topic {
     /// The change feed has a change of this kind in the given room, or anywhere if the room is `None`. See
     /// [`crate::changes::Follower`].
     Changes(Option<RoomId>, ChangeKind),
-    /// A revision was created whose number has this remainder modulo `WAKE_EVERY`. This wakes followers of the feed
+    /// A revision was created whose number has this remainder modulo `WAKE_INTERVAL_REVISIONS`. This wakes followers of the feed
     /// periodically.
     Remainder(u64),
 }
@@ -193,7 +196,7 @@ impl Topic {
 
     /// Returns the topic for the settings and deliveries of a group or a hook.
     pub(crate) fn queue(queue: &Queue) -> Self {
-        Self::named(queue.kind.word(), &queue.name)
+        Self::named(queue.kind.as_str(), &queue.name)
     }
 
     fn named(kind: &str, name: &str) -> Self {

@@ -253,7 +253,7 @@ pub fn message_attributes(value: &str) -> Result<(), Rejection> {
 /// Returns the canonical text of a JSON object: keys sorted, no white space.
 pub(crate) fn canonical_attributes(value: &str, bytes_max: usize) -> Result<String, Rejection> {
     let mut object = crate::attributes::parse(value).map_err(|reason| bad(format!("attributes: {reason}")))?;
-    let text = crate::attributes::write(&mut object);
+    let text = crate::attributes::take_text(&mut object);
     attributes_bytes(&text, bytes_max)?;
     Ok(text)
 }

@@ -12,28 +12,29 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
-pub use self::access::{GetFile, Readable};
+pub use self::access::{GetFile, ReadableFile};
 pub(crate) use self::naming::{
-    DroppedRoomRow, FileRoomRow, RoomFileRow, UnnamedRow, change_avatar, drop_room, name_in, release_in,
+    DroppedRoomRow, FileRoomRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
+    remove_references,
 };
 pub use self::sweep::{SweepFiles, is_sweep_due};
-use crate::apply::{Again, Context, Done, Replay, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::contents::{self, Content};
 use crate::fields;
 use crate::ids::UserId;
 use crate::journal::Touched;
 use crate::keys::at;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::Decided;
+use crate::rows::StoredResult;
 use crate::version::FILES;
 use crate::view::View;
 
 pub const MESSAGE_FILES_MAX: usize = 10;
 /// How long a file is kept while no message or avatar refers to it, on the replicated clock.
-pub const UNNAMED_KEPT_MS: u64 = 24 * 3_600_000;
+pub const UNREFERENCED_TTL_MS: u64 = 24 * 3_600_000;
 /// The maximum number of files per user. Empty files use no quota but still need rows. Further uploads are refused.
 const USER_FILES_MAX: u64 = 1_000_000;
 /// The decoding limit for a message's packed files. It is well above their largest real size.
@@ -69,7 +70,7 @@ pub(crate) struct FileRow {
     avatars: u64,
     /// The time at which the file will be removed, if nothing refers to it. It is part of the file's key in the removal
     /// queue.
-    goes_ms: Option<u64>,
+    remove_at_ms: Option<u64>,
 }
 
 /// The total size and number of a user's files.
@@ -93,7 +94,7 @@ pub struct AddFile {
 }
 
 impl Rules for AddFile {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: FILES,
         long: false,
         frees_space: false,
@@ -104,38 +105,38 @@ impl Rules for AddFile {
         fields::media_type(&self.file.media_type)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<File>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<File>, Stop> {
         let Self { file, link_key, .. } = self;
         context.check_conditions(None)?;
-        let (read, user) = (context.read(), context.who.id);
+        let (read, user) = (context.read(), context.caller.id);
         if !self.is_stored || read.row(at::File { file: file.id })?.is_some() {
             return Err(Refusal::UploadAgain.into());
         }
         let usage = usage_with(&read, user, file.content.bytes, self.quota_bytes)?;
         context.put(at::Usage { user }, &usage);
-        contents::keep(context, file.content)?;
+        contents::add_reference(context, file.content)?;
         let row = FileRow {
             file: file.clone(),
             sender: user,
             link_key,
             rooms: 0,
             avatars: 0,
-            goes_ms: None,
+            remove_at_ms: None,
         };
         naming::put(context, row);
         context.touch(Touched::Files);
-        Ok(Done::new(file))
+        Ok(Applied::new(file))
     }
 }
 
-impl Again for AddFile {
-    fn keep(file: &File, _now_ms: u64) -> Decided {
-        Decided::FileAdded { id: file.id }
+impl Idempotent for AddFile {
+    fn to_record(file: &File, _now_ms: u64) -> StoredResult {
+        StoredResult::FileAdded { id: file.id }
     }
 
-    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<File, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<File, Stop> {
         match kept {
-            Decided::FileAdded { id } => Ok(File {
+            StoredResult::FileAdded { id } => Ok(File {
                 id,
                 ..self.file.clone()
             }),
@@ -146,7 +147,7 @@ impl Again for AddFile {
 
 /// Checks before an upload starts whether [`AddFile`] would refuse it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MayUpload {
+pub struct CheckUpload {
     /// The announced size of the upload.
     pub bytes: u64,
     pub quota_bytes: u64,
@@ -164,7 +165,7 @@ pub struct Allowance {
     pub is_repeated: bool,
 }
 
-impl Ask for MayUpload {
+impl TypedQuery for CheckUpload {
     type Answer = Allowance;
 
     fn may_take_long(&self) -> bool {
@@ -175,7 +176,7 @@ impl Ask for MayUpload {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Allowance, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Allowance, Stop> {
         let (needed, version, user) = (FILES, read.version()?, who.id);
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());

@@ -3,13 +3,13 @@
 
 mod page;
 
-pub(crate) use self::page::each;
-pub use self::page::{PageEnds, PageSink, StoredPage};
+pub(crate) use self::page::visit_messages;
+pub use self::page::{PageBounds, PageSink, StoredPage};
 use crate::entity::Message;
 use crate::ids::{RoomId, Seq};
-use crate::keys::{Place, at};
+use crate::keys::{RowKey, at};
 use crate::names;
-use crate::query::{Ask, State, check_limit, is_long};
+use crate::query::{QueryContext, TypedQuery, check_limit, is_long};
 use crate::read::Reader;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{MessageHead, RoomTailRow};
@@ -21,7 +21,7 @@ pub struct GetMessage {
     pub seq: Seq,
 }
 
-impl Ask for GetMessage {
+impl TypedQuery for GetMessage {
     type Answer = Message;
 
     fn may_take_long(&self) -> bool {
@@ -32,10 +32,10 @@ impl Ask for GetMessage {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Message, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        let row = read.message_in_path(&found, &self.room, self.seq)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Message, Stop> {
+        let found = read.require_room(&self.room)?;
+        let row = read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
         Ok(row.entity(self.room.clone(), self.seq))
     }
 }
@@ -60,8 +60,8 @@ pub enum Page {
     At(u64),
 }
 
-impl Ask for GetPage<'_> {
-    type Answer = PageEnds;
+impl TypedQuery for GetPage<'_> {
+    type Answer = PageBounds;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit.saturating_mul(self.sink.rows_per_message())) || matches!(self.from, Page::At(_))
@@ -72,9 +72,9 @@ impl Ask for GetPage<'_> {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<PageEnds, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<PageBounds, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         let tail = read.tail(found.room)?;
         let (first, end) = (tail.first_seq.0, tail.last_seq.0 + 1);
         let limit = u64::from(self.limit);
@@ -94,7 +94,7 @@ impl Ask for GetPage<'_> {
         };
 
         let is_empty = start == stop;
-        let ends = PageEnds {
+        let ends = PageBounds {
             first_seq: Seq(if is_empty { 0 } else { start }),
             last_seq: Seq(if is_empty { 0 } else { stop - 1 }),
             more_before: start > first,
@@ -125,7 +125,7 @@ pub(crate) fn messages<V: View + ?Sized>(
     limit: usize,
 ) -> Result<Vec<(MessageHead, Message)>, Fatal> {
     let mut messages = Vec::new();
-    each(&read.view, read.space, room, from, limit, &mut |seq, row| {
+    visit_messages(&read.view, read.space, room, from, limit, &mut |seq, row| {
         messages.push((row.head, row.entity(name, seq).to_message()));
         Ok(())
     })?;

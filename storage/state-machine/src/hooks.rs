@@ -4,18 +4,18 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Changed, Context, Done, Replay, Rules, Traits};
-use crate::changes::Wanted;
+use crate::apply::{Applied, Changed, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::changes::ChangeSelector;
 use crate::consumers::{self, Queue, QueueInfo, QueueKind, QueueRefusal, QueueRow};
 use crate::entity::Role;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
-use crate::keys::{Group, at};
+use crate::keys::{KeyGroup, at};
 use crate::names;
 use crate::push::URL_BYTES_MAX;
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::Decided;
+use crate::rows::StoredResult;
 use crate::version::BUS;
 use crate::view::View;
 
@@ -24,7 +24,7 @@ pub const FAILURES_MAX: u32 = 300;
 /// The maximum number of hooks of a user who is neither an admin nor a service. Further hooks are refused.
 pub const OWN_HOOKS_MAX: usize = 10;
 /// Once the store has this many hooks, only admins and services can create more.
-const ALL_FOR_OWNERS_MAX: usize = consumers::QUEUES_MAX - 100;
+const TOTAL_HOOKS_FOR_OWNERS_MAX: usize = consumers::QUEUES_MAX - 100;
 
 /// Where a hook posts to. Both fields are secrets, so `Debug` does not show them.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -74,11 +74,11 @@ pub struct PutHook {
     /// The URL and secret. An existing hook keeps its old secret, unless it is taken over from a user who is neither an
     /// admin nor a service.
     pub endpoint: Endpoint,
-    pub wanted: Wanted,
+    pub wanted: ChangeSelector,
 }
 
 impl Rules for PutHook {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: false,
@@ -93,9 +93,9 @@ impl Rules for PutHook {
         self.wanted.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Box<QueueInfo>>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<QueueInfo>>, Stop> {
         let (queue, mut endpoint) = (Queue::hook(self.hook), self.endpoint);
-        let (read, who) = (context.read(), &context.who);
+        let (read, who) = (context.read(), &context.caller);
         let old = read.row(queue.key())?;
         match &self.wanted.room {
             _ if who.may_use_bus() => {}
@@ -109,7 +109,7 @@ impl Rules for PutHook {
         }
         // Replace the secret when taking over a room owner's hook, because that owner knows the old secret.
         if let Some(hook) = old.as_ref().and_then(|old| old.hook.as_ref())
-            && (hook.maker == who.id || has_right(&read, hook.maker, None)?)
+            && (hook.maker == who.id || has_permission(&read, hook.maker, None)?)
         {
             endpoint.secret = hook.endpoint.secret;
         }
@@ -130,37 +130,41 @@ impl Rules for PutHook {
         let info = consumers::put(context, &queue, row, None)?;
         if info.rev == context.rev {
             // Retry failed deliveries at once, because the URL may have changed.
-            let mut window = context.read().must(at::Window { queue: info.id })?;
-            window.end_rests();
+            let mut window = context.read().require(at::Window { queue: info.id })?;
+            window.clear_retry_delays();
             context.put(at::Window { queue: info.id }, &window);
         }
-        Ok(Done::new(info))
+        Ok(Applied::new(info))
     }
 }
 
-impl Again for PutHook {
-    fn keep(_: &Box<QueueInfo>, _now_ms: u64) -> Decided {
-        Decided::Changed
+impl Idempotent for PutHook {
+    fn to_record(_: &Box<QueueInfo>, _now_ms: u64) -> StoredResult {
+        StoredResult::Changed
     }
 
-    fn again<V: View>(&self, _kept: Decided, now: &mut Replay<'_, V>) -> Result<Box<QueueInfo>, Stop> {
-        consumers::present(&Queue::hook(&self.hook), &now.read(), now.who)
+    fn replay<V: View>(&self, _kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<QueueInfo>, Stop> {
+        consumers::current_info(&Queue::hook(&self.hook), &now.read(), now.who)
     }
 }
 
 /// Returns the id of the named room if the caller may manage its hooks.
-pub(crate) fn allowed_room<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, name: &str) -> Result<RoomId, Stop> {
-    let room = read.room_in_path(name)?.room;
+pub(crate) fn allowed_room<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+) -> Result<RoomId, Stop> {
+    let room = read.require_room(name)?.room;
     if !who.may_use_bus() && read.role(who, room)? != Some(Role::Owner) {
         return Err(QueueRefusal::OwnersOnly { room: name.to_owned() }.into());
     }
     Ok(room)
 }
 
-fn check_own_hooks<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) -> Result<(), Stop> {
+fn check_own_hooks<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
     let hooks = consumers::all(read, QueueKind::Hook)?;
-    if hooks.len() >= ALL_FOR_OWNERS_MAX {
-        let (kind, queues_max) = (QueueKind::Hook, ALL_FOR_OWNERS_MAX as u64);
+    if hooks.len() >= TOTAL_HOOKS_FOR_OWNERS_MAX {
+        let (kind, queues_max) = (QueueKind::Hook, TOTAL_HOOKS_FOR_OWNERS_MAX as u64);
         return Err(QueueRefusal::TooManyQueues { kind, queues_max }.into());
     }
     if hooks.iter().filter(|(_, row)| row.is_managed_by(who)).count() >= OWN_HOOKS_MAX {
@@ -171,19 +175,19 @@ fn check_own_hooks<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) -> Result<
 }
 
 /// Returns whether the queue may deliver. Pauses a hook whose creator no longer has the right to create it.
-pub(crate) fn goes_on<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<bool, Fatal> {
+pub(crate) fn may_deliver<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<bool, Fatal> {
     let Some(hook) = &row.hook else { return Ok(true) };
     if hook.paused.is_some() {
         return Ok(false);
     }
-    let has_right = has_right(&context.read(), hook.maker, row.filter.room)?;
+    let has_right = has_permission(&context.read(), hook.maker, row.filter.room)?;
     if !has_right {
         pause(context, queue, row.clone(), Paused::NoRight)?;
     }
     Ok(has_right)
 }
 
-fn has_right<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<RoomId>) -> Result<bool, Fatal> {
+fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<RoomId>) -> Result<bool, Fatal> {
     if user == UserId::ROOT {
         return Ok(true);
     }
@@ -191,9 +195,9 @@ fn has_right<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<
         return Ok(false);
     };
     let role = row.role.0;
-    let who = Who {
+    let who = AuthenticatedCaller {
         role,
-        ..Who::new(user, row.name)
+        ..AuthenticatedCaller::new(user, row.name)
     };
     Ok(match room {
         _ if who.may_use_bus() => true,
@@ -204,7 +208,7 @@ fn has_right<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<
 }
 
 fn pause<V: View>(context: &mut Context<'_, V>, queue: &Queue, mut row: QueueRow, why: Paused) -> Result<(), Fatal> {
-    let mut window = context.read().must(at::Window { queue: row.id })?;
+    let mut window = context.read().require(at::Window { queue: row.id })?;
     window.change_runner(None);
     context.put(at::Window { queue: row.id }, &window);
     row.hook = row.hook.map(|hook| Hook {
@@ -226,7 +230,7 @@ pub struct PauseHook {
 }
 
 impl Rules for PauseHook {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -236,8 +240,8 @@ impl Rules for PauseHook {
         names::check("hook", &self.hook)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        if !context.who.is_root() {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        if !context.caller.is_root() {
             return Err(QueueRefusal::NotTheRunner.into());
         }
         context.check_conditions(None)?;
@@ -245,13 +249,13 @@ impl Rules for PauseHook {
         if let Some(row) = context.read().row(queue.key())?.filter(|row| row.rev == self.rev) {
             pause(context, &queue, row, Paused::Gone)?;
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
 /// Returns whether the store has any hook.
 pub fn has_hooks<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
-    let range = Group::of::<at::Queue>(QueueKind::Hook as u32).range(space);
+    let range = KeyGroup::of::<at::Queue>(QueueKind::Hook as u32).range(space);
     Ok(!view.scan(&range.start, &range.end, false, 1)?.is_empty())
 }
 
@@ -268,7 +272,7 @@ pub struct RunningHook {
     pub endpoint: Endpoint,
 }
 
-impl Ask for ListRunningHooks {
+impl TypedQuery for ListRunningHooks {
     type Answer = Vec<RunningHook>;
 
     fn may_take_long(&self) -> bool {
@@ -279,7 +283,7 @@ impl Ask for ListRunningHooks {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<RunningHook>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<RunningHook>, Stop> {
         who.check_bus()?;
         let running = |(queue, row): (Queue, QueueRow)| {
             let hook = row.hook.filter(|hook| hook.paused.is_none())?;

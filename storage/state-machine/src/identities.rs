@@ -6,14 +6,14 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Deleted, Done, Rules, SessionCreated, Traits, timers};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules, SessionCreated, timers};
 use crate::ids::{TokenHash, UserId};
 use crate::journal::Touched;
-use crate::keys::{Expiring, Group, Place, at};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
-use crate::query::{Ask, State};
-use crate::read::Named;
-use crate::refusal::{Refusal, RootsOnly};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::ResolvedUser;
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::SessionRow;
 use crate::sessions::{self, NewSession};
@@ -40,7 +40,7 @@ pub struct Identity {
 }
 
 /// The separator between issuer and subject in a key. Neither of them can contain control characters.
-const BETWEEN: char = '\n';
+const SEPARATOR: char = '\n';
 
 impl Identity {
     pub fn check(&self) -> Result<(), Rejection> {
@@ -49,11 +49,11 @@ impl Identity {
     }
 
     fn name(&self) -> String {
-        format!("{}{BETWEEN}{}", self.issuer, self.subject)
+        format!("{}{SEPARATOR}{}", self.issuer, self.subject)
     }
 
     fn of_name(name: &str) -> Result<Self, Fatal> {
-        let parts = name.split_once(BETWEEN);
+        let parts = name.split_once(SEPARATOR);
         let (issuer, subject) = parts.ok_or_else(|| Fatal::Corrupt(format!("malformed identity {name:?}")))?;
         Ok(Self {
             issuer: issuer.to_owned(),
@@ -76,7 +76,7 @@ pub struct SignInAs {
 }
 
 impl Rules for SignInAs {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: IDENTITIES,
         long: false,
         frees_space: false,
@@ -89,16 +89,16 @@ impl Rules for SignInAs {
         fields::session_ttl_ms(self.ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<SessionCreated>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::SignIn.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::SignIn.into());
         }
         let user = match (owner(context, &self.identity)?, self.new) {
             (Some(user), _) => user,
             (None, None) => return Err(Refusal::UnknownIdentity.into()),
             (None, Some(new)) => {
                 let name = free_name(context, &new.user)?;
-                let user = users::make(context, NewUser { user: name, ..new });
+                let user = users::create_external(context, NewUser { user: name, ..new });
                 link(context, user.id, &self.identity)?;
                 user
             }
@@ -122,7 +122,7 @@ pub struct ProlongSession {
 }
 
 impl Rules for ProlongSession {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: IDENTITIES,
         long: false,
         frees_space: false,
@@ -133,9 +133,9 @@ impl Rules for ProlongSession {
         fields::session_ttl_ms(self.ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<SessionCreated>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::SignIn.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::SignIn.into());
         }
         context.check_conditions(None)?;
         let token = self.token;
@@ -144,7 +144,7 @@ impl Rules for ProlongSession {
         let session = session.filter(|session| session.expires_ms > now_ms);
         let session = session.ok_or(Refusal::NoSession)?;
         let owner = owner(context, &self.identity)?.filter(|owner| owner.id == session.user);
-        let Named { id: user, name, .. } = owner.ok_or(Refusal::OtherIdentity)?;
+        let ResolvedUser { id: user, name, .. } = owner.ok_or(Refusal::OtherIdentity)?;
         let expires_ms = session.expires_ms.max(now_ms.saturating_add(self.ttl_ms));
         if expires_ms > session.expires_ms {
             let what = Expiring::Session(user, session.began);
@@ -153,7 +153,7 @@ impl Rules for ProlongSession {
             context.put(at::Session { token }, &SessionRow { expires_ms, ..session });
             context.touch(Touched::Session { user });
         }
-        Ok(Done::new(SessionCreated {
+        Ok(Applied::new(SessionCreated {
             user: name,
             expires_at_ms: context.wall_ms.saturating_add(expires_ms - now_ms),
         }))
@@ -170,7 +170,7 @@ pub struct LinkIdentity {
 }
 
 impl Rules for LinkIdentity {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: IDENTITIES,
         long: false,
         frees_space: false,
@@ -181,10 +181,10 @@ impl Rules for LinkIdentity {
         self.identity.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        let (user, row) = users::allowed(context, &self.user)?;
-        if !self.proven && !context.who.is_admin() {
-            return Err(RootsOnly::SayIdentity.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (user, row) = users::authorize(context, &self.user)?;
+        if !self.proven && !context.caller.is_admin() {
+            return Err(PrivilegedAction::LinkUnprovenIdentity.into());
         }
         context.check_conditions(Some(row.rev))?;
         match owner(context, &self.identity)? {
@@ -192,7 +192,7 @@ impl Rules for LinkIdentity {
             Some(_) => return Err(Refusal::IdentityTaken.into()),
             None => link(context, user, &self.identity)?,
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -204,7 +204,7 @@ pub struct UnlinkIdentity {
 }
 
 impl Rules for UnlinkIdentity {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: IDENTITIES,
         long: false,
         frees_space: true,
@@ -215,8 +215,8 @@ impl Rules for UnlinkIdentity {
         self.identity.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let (user, row) = users::allowed(context, &self.user)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let (user, row) = users::authorize(context, &self.user)?;
         if owner(context, &self.identity)?.is_none_or(|owner| owner.id != user) {
             return Err(Refusal::NoIdentity { user: row.name }.into());
         }
@@ -225,7 +225,7 @@ impl Rules for UnlinkIdentity {
         context.delete(at::Identity { name });
         context.delete(at::UserIdentity { user, name });
         context.touch(Touched::User { user });
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -235,7 +235,7 @@ pub struct ListIdentities {
     pub user: String,
 }
 
-impl Ask for ListIdentities {
+impl TypedQuery for ListIdentities {
     type Answer = Vec<Identity>;
 
     fn may_take_long(&self) -> bool {
@@ -246,17 +246,17 @@ impl Ask for ListIdentities {
         names::check("user", &self.user)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Identity>, Stop> {
-        let Named { id, name, .. } = read.user_in_path(&self.user)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Identity>, Stop> {
+        let ResolvedUser { id, name, .. } = read.require_user(&self.user)?;
         if !who.is_admin() && who.id != id {
-            return Err(Refusal::OnlyTheUserHimself { user: name }.into());
+            return Err(Refusal::OnlySelfOrAdmin { user: name }.into());
         }
         Ok(identities_of(read.view, read.space, id)?)
     }
 }
 
 /// Releases the identities of a user who is being deleted.
-pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     for identity in identities_of(context.state, context.space, user)? {
         context.delete(at::Identity { name: &identity.name() });
     }
@@ -265,18 +265,18 @@ pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> 
 
 // ---- Helpers ----
 
-fn owner<V: View>(context: &Context<'_, V>, identity: &Identity) -> Result<Option<Named>, Fatal> {
+fn owner<V: View>(context: &Context<'_, V>, identity: &Identity) -> Result<Option<ResolvedUser>, Fatal> {
     let read = context.read();
     let Some(IdentityRow { user: id }) = read.row(at::Identity { name: &identity.name() })? else {
         return Ok(None);
     };
     let row = read.user(id)?;
     let (name, role) = (row.name, row.role.0);
-    Ok(Some(Named { id, name, role }))
+    Ok(Some(ResolvedUser { id, name, role }))
 }
 
 fn identities_of<V: View + ?Sized>(view: &V, space: crate::ids::SpaceId, user: UserId) -> Result<Vec<Identity>, Fatal> {
-    let range = Group::of::<at::UserIdentity>(user).range(space);
+    let range = KeyGroup::of::<at::UserIdentity>(user).range(space);
     let rows = view.scan(&range.start, &range.end, false, USER_IDENTITIES_MAX)?;
     let decoded = rows
         .iter()

@@ -3,16 +3,16 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Context, Deleted, Done, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Rules};
 use crate::command::Caller;
 use crate::consumers::QueueRefusal;
 use crate::hooks::allowed_room;
 use crate::ids::{RoomId, TokenHash, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, State};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{QueryContext, TypedQuery};
 use crate::read::Reader;
-use crate::refusal::{Refusal, RootsOnly};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::Row;
 use crate::version::BUS;
@@ -48,7 +48,7 @@ pub struct AddIncoming {
 }
 
 impl Rules for AddIncoming {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: false,
@@ -60,13 +60,13 @@ impl Rules for AddIncoming {
         fields::optional(&self.sender, |name| names::check("sender", name))
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Incoming>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Incoming>, Stop> {
         let Self { name, token, .. } = self;
-        let (read, who) = (context.read(), &context.who);
+        let (read, who) = (context.read(), &context.caller);
         let room = allowed_room(&read, who, &self.room)?;
         let (sender, user) = match self.sender.filter(|sender| *sender != who.name) {
             None => (who.id, who.name.clone()),
-            Some(_) if !who.is_admin() => return Err(RootsOnly::SendForOthers.into()),
+            Some(_) if !who.is_admin() => return Err(PrivilegedAction::SendForOthers.into()),
             Some(user) => {
                 let named = read.user_named(&user)?.ok_or(Refusal::UnknownSender { user })?;
                 (named.id, named.name)
@@ -89,7 +89,7 @@ impl Rules for AddIncoming {
         context.put(at::Incoming { room, token }, &row);
         context.touch(Touched::Queues);
         let (name, sender) = (row.name, Some(user));
-        Ok(Done::new(Incoming { room, name, sender }))
+        Ok(Applied::new(Incoming { room, name, sender }))
     }
 }
 
@@ -100,7 +100,7 @@ pub struct DeleteIncoming {
 }
 
 impl Rules for DeleteIncoming {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -111,15 +111,15 @@ impl Rules for DeleteIncoming {
         names::check("name", &self.name)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let room = allowed_room(&context.read(), &context.who, &self.room)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let room = allowed_room(&context.read(), &context.caller, &self.room)?;
         let all = of_room(&context.read(), room)?;
         let found = all.iter().find(|(_, row)| row.name == self.name);
         let (key, _) = found.ok_or(QueueRefusal::NoIncoming)?;
         context.check_conditions(None)?;
         context.delete(*key);
         context.touch(Touched::Queues);
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -129,7 +129,7 @@ pub struct ListIncoming {
     pub room: String,
 }
 
-impl Ask for ListIncoming {
+impl TypedQuery for ListIncoming {
     type Answer = Vec<Incoming>;
 
     fn may_take_long(&self) -> bool {
@@ -140,7 +140,7 @@ impl Ask for ListIncoming {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Incoming>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Incoming>, Stop> {
         let room = allowed_room(read, who, &self.room)?;
         let mut all = Vec::new();
         for (_, IncomingRow { name, sender }) in of_room(read, room)? {
@@ -165,15 +165,15 @@ pub struct FindIncoming {
 
 /// The room and the caller for the message that an incoming hook posts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Poster {
+pub struct IncomingTarget {
     pub room: String,
     pub name: String,
     pub sender: UserId,
     pub caller: Caller,
 }
 
-impl Ask for FindIncoming {
-    type Answer = Poster;
+impl TypedQuery for FindIncoming {
+    type Answer = IncomingTarget;
 
     fn may_take_long(&self) -> bool {
         false
@@ -183,9 +183,9 @@ impl Ask for FindIncoming {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Poster, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<IncomingTarget, Stop> {
         if !who.is_root() {
-            return Err(RootsOnly::ReadCredentials.into());
+            return Err(PrivilegedAction::ReadCredentials.into());
         }
         let Self { room, token } = *self;
         let IncomingRow { name, sender } = read
@@ -200,7 +200,7 @@ impl Ask for FindIncoming {
             }
         };
         let room = read.room(room)?.name;
-        Ok(Poster {
+        Ok(IncomingTarget {
             room,
             name,
             sender,
@@ -210,7 +210,7 @@ impl Ask for FindIncoming {
 }
 
 fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(at::Incoming, IncomingRow)>, Fatal> {
-    let range = Group::of::<at::Incoming>(room).range(read.space);
+    let range = KeyGroup::of::<at::Incoming>(room).range(read.space);
     let pairs = read.view.scan(&range.start, &range.end, false, INCOMING_MAX)?;
     let decoded = pairs
         .iter()

@@ -2,14 +2,14 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, InRoom, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::entity::{Role, RoomKind};
 use crate::ids::{Revision, RoomId, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::own::{self, Own};
-use crate::query::{Ask, State};
-use crate::read::{Named, Reader};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::own::{self, PrivateEvent};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{Reader, ResolvedUser};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::Row;
@@ -41,7 +41,7 @@ pub struct Invite {
 }
 
 impl Rules for Invite {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: false,
@@ -52,16 +52,16 @@ impl Rules for Invite {
         names::check("user", &self.user)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let Self {
             room: room_name,
             user,
             invited,
         } = self;
         let read = context.read();
-        let found = read.room_in_path(&room_name)?;
+        let found = read.require_room(&room_name)?;
         let room = found.room;
-        let named = read.user_in_path(&user)?;
+        let named = read.require_user(&user)?;
         let now = read
             .row(at::Invitation { room, user: named.id })?
             .map(|invitation| invitation.rev);
@@ -70,25 +70,33 @@ impl Rules for Invite {
                 let user = named.name;
                 return Err(Refusal::NotInvited { user, room: room_name }.into());
             }
-            if context.who.id != named.id {
-                InRoom::of(&read, &context.who, &room_name, &found)?.check_put(false, None, Role::Member, false)?;
+            if context.caller.id != named.id {
+                RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_set_role(
+                    false,
+                    None,
+                    Role::Member,
+                    false,
+                )?;
             }
             context.check_conditions(now)?;
-            forget(context, (room, &room_name), named.id)?;
-            return Ok(Done::new(Changed));
+            delete(context, (room, &room_name), named.id)?;
+            return Ok(Applied::new(Changed));
         }
-        InRoom::of(&read, &context.who, &room_name, &found)?.check_put(false, None, Role::Member, false)?;
-        blocks::check(&read, &context.who, &named)?;
+        RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_set_role(false, None, Role::Member, false)?;
+        blocks::check(&read, &context.caller, &named)?;
         context.check_conditions(now)?;
         if found.kind == RoomKind::Direct {
             return Err(Refusal::FixedMembers { room: room_name }.into());
         }
         if now.is_some() || read.member(room, named.id, &named.name)?.is_some() {
-            return Ok(Done::new(Changed));
+            return Ok(Applied::new(Changed));
         }
-        bans::check_other(context, &room_name, &found, &named)?;
-        let Named { id: user, .. } = named;
-        for group in [Group::of::<at::Invitation>(room), Group::of::<at::UserInvitation>(user)] {
+        bans::check_target(context, &room_name, &found, &named)?;
+        let ResolvedUser { id: user, .. } = named;
+        for group in [
+            KeyGroup::of::<at::Invitation>(room),
+            KeyGroup::of::<at::UserInvitation>(user),
+        ] {
             let range = group.range(context.space);
             if context
                 .state
@@ -101,19 +109,19 @@ impl Rules for Invite {
             }
         }
         let row = InvitationRow {
-            by: context.who.name.clone(),
+            by: context.caller.name.clone(),
             at_ms: context.wall_ms,
             rev: context.rev,
         };
         context.put(at::Invitation { room, user }, &row);
         context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
-        tell(context, user, room_name, true)?;
-        Ok(Done::new(Changed))
+        notify(context, user, room_name, true)?;
+        Ok(Applied::new(Changed))
     }
 }
 
 /// Deletes an invitation that was accepted, declined or withdrawn. Returns false if the user was not invited.
-pub(crate) fn forget<V: View>(
+pub(crate) fn delete<V: View>(
     context: &mut Context<'_, V>,
     (room, room_name): (RoomId, &str),
     user: UserId,
@@ -124,31 +132,35 @@ pub(crate) fn forget<V: View>(
     }
     context.delete(place);
     context.delete(at::UserInvitation { user, room });
-    tell(context, user, room_name.to_owned(), false)?;
+    notify(context, user, room_name.to_owned(), false)?;
     Ok(true)
 }
 
 /// Deletes all invitations to a room that is being deleted.
-pub(crate) fn forget_all<V: View>(context: &mut Context<'_, V>, room: RoomId, room_name: &str) -> Result<(), Fatal> {
-    let range = Group::of::<at::Invitation>(room).range(context.space);
+pub(crate) fn delete_for_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    room_name: &str,
+) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::Invitation>(room).range(context.space);
     for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
-        forget(context, (room, room_name), at::Invitation::decode(&key)?.user)?;
+        delete(context, (room, room_name), at::Invitation::decode(&key)?.user)?;
     }
     Ok(())
 }
 
 /// Deletes the rooms' invitations for a user who is being deleted.
-pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    let range = Group::of::<at::UserInvitation>(user).range(context.space);
+pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);
     for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
-        let at::UserInvitation { room, .. } = Place::decode(&key)?;
+        let at::UserInvitation { room, .. } = RowKey::decode(&key)?;
         context.delete(at::Invitation { room, user });
     }
     Ok(())
 }
 
-fn tell<V: View>(context: &mut Context<'_, V>, user: UserId, room: String, invited: bool) -> Result<(), Fatal> {
-    own::note(context, user, Own::Invitation { room, invited })?;
+fn notify<V: View>(context: &mut Context<'_, V>, user: UserId, room: String, invited: bool) -> Result<(), Fatal> {
+    own::record(context, user, PrivateEvent::Invitation { room, invited })?;
     context.touch(Touched::Invitation { user });
     Ok(())
 }
@@ -166,7 +178,7 @@ pub struct Invited {
     pub at_ms: u64,
 }
 
-impl Ask for ListInvited {
+impl TypedQuery for ListInvited {
     type Answer = Vec<Invited>;
 
     fn may_take_long(&self) -> bool {
@@ -177,10 +189,10 @@ impl Ask for ListInvited {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Invited>, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        InRoom::of(read, who, &self.room, &found)?.check_put(false, None, Role::Member, false)?;
-        let range = Group::of::<at::Invitation>(found.room).range(read.space);
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invited>, Stop> {
+        let found = read.require_room(&self.room)?;
+        RoomAccess::of(read, who, &self.room, &found)?.check_set_role(false, None, Role::Member, false)?;
+        let range = KeyGroup::of::<at::Invitation>(found.room).range(read.space);
         let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
         let invited = rows.iter().map(|(key, value)| {
             let user = read.row(at::User {
@@ -211,7 +223,7 @@ pub struct Invitation {
     pub at_ms: u64,
 }
 
-impl Ask for ListInvitations {
+impl TypedQuery for ListInvitations {
     type Answer = Vec<Invitation>;
 
     fn may_take_long(&self) -> bool {
@@ -222,17 +234,17 @@ impl Ask for ListInvitations {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Invitation>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invitation>, Stop> {
         Ok(of_user(read, who.id)?)
     }
 }
 
 fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Invitation>, Fatal> {
-    let range = Group::of::<at::UserInvitation>(user).range(read.space);
+    let range = KeyGroup::of::<at::UserInvitation>(user).range(read.space);
     let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
     let invitations = rows.iter().map(|(key, _)| {
-        let at::UserInvitation { room, .. } = Place::decode(key)?;
-        let InvitationRow { by, at_ms, .. } = read.must(at::Invitation { room, user })?;
+        let at::UserInvitation { room, .. } = RowKey::decode(key)?;
+        let InvitationRow { by, at_ms, .. } = read.require(at::Invitation { room, user })?;
         let row = read.room(room)?;
         Ok(Invitation {
             room: row.name,

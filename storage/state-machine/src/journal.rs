@@ -14,13 +14,13 @@ use std::cmp::Ordering;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Context, Done, Outcome, Rules, Swept, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Outcome, Rules, Swept};
 use crate::ids::{Epoch, LockId, Position, Revision, RoomId, Seq, SpaceId, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::read::Reader;
-use crate::refusal::{Refusal, RootsOnly};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{JournalRow, JournalStartRow, PlaceRow, Row};
+use crate::rows::{CursorRow, JournalRow, JournalStartRow, Row};
 use crate::version::{JOURNAL, KIND_INDEX};
 use crate::view::{Overlay, View, successor};
 use crate::{audit, changes, names};
@@ -167,11 +167,11 @@ pub fn after<V: View + ?Sized>(
     let rev = position.revision;
     // The row that contains the position may start at an earlier revision.
     let mut from = row_of(view, space, rev)?.unwrap_or(rev);
-    let end = Group::all::<at::Journal>().range(space).end;
+    let end = KeyGroup::all::<at::Journal>().range(space).end;
     let mut changes: Vec<Change> = Vec::new();
     while changes.len() < limit.max(1) {
         let start = at::Journal { rev: from }.encode(space);
-        let wanted = (limit.max(1) - changes.len()).min(ROWS_AT_ONCE);
+        let wanted = (limit.max(1) - changes.len()).min(ROWS_PER_SCAN);
         let rows = view.scan(&start, &end, false, wanted)?;
         for (key, value) in &rows {
             let first = revision_of(key)?;
@@ -189,7 +189,7 @@ pub fn after<V: View + ?Sized>(
 }
 
 /// The number of rows read per scan. Starting a scan costs as much as reading many rows.
-const ROWS_AT_ONCE: usize = 32;
+const ROWS_PER_SCAN: usize = 32;
 
 /// Returns the changes in a row that a reader at `position` has not seen.
 fn unseen(first: Revision, row: &JournalRow, position: Position) -> impl Iterator<Item = Change> {
@@ -213,7 +213,7 @@ fn unseen(first: Revision, row: &JournalRow, position: Position) -> impl Iterato
 
 /// Returns the newest revision in the journal. During apply, that is the last revision before the current entry.
 pub(crate) fn last<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
-    let range = Group::all::<at::Journal>().range(space);
+    let range = KeyGroup::all::<at::Journal>().range(space);
     let Some((key, value)) = view.scan(&range.start, &range.end, true, 1)?.pop() else {
         return Ok(None);
     };
@@ -231,8 +231,8 @@ pub fn start<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revisi
 }
 
 /// Returns the stored cursor of the named follower, if it has one.
-pub fn place<V: View + ?Sized>(view: &V, space: SpaceId, name: &str) -> Result<Option<Position>, Fatal> {
-    let row: Option<PlaceRow> = Reader { view, space }.row(at::Place { name })?;
+pub fn cursor<V: View + ?Sized>(view: &V, space: SpaceId, name: &str) -> Result<Option<Position>, Fatal> {
+    let row: Option<CursorRow> = Reader { view, space }.row(at::Place { name })?;
     Ok(row.map(|row| row.position))
 }
 
@@ -262,7 +262,7 @@ pub fn before<V: View + ?Sized>(view: &V, space: SpaceId, at_ms: u64) -> Result<
 /// Returns the revision up to which the journal should be trimmed. This covers changes older than `before_ms`, and all
 /// but the newest `changes_max`. Returns `None` while that is only a small part of the journal, because each trim
 /// deletes a range, which empties caches.
-pub fn overdue<V: View + ?Sized>(
+pub fn trim_target<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
     before_ms: u64,
@@ -276,15 +276,15 @@ pub fn overdue<V: View + ?Sized>(
     // The row of the newest revision is always kept.
     let kept_from = row_of(view, space, Revision(through.0 + 1))?.map_or(0, |from| from.0);
     let (gone, all) = (kept_from.saturating_sub(start.0 + 1), now.0 - start.0);
-    Ok((gone > 0 && gone >= all / WORTHWHILE).then_some(through))
+    Ok((gone > 0 && gone >= all / TRIM_MIN_DIVISOR).then_some(through))
 }
 
 /// A trim must remove at least `1 / WORTHWHILE` of the journal.
-const WORTHWHILE: u64 = 64;
+const TRIM_MIN_DIVISOR: u64 = 64;
 
 /// Returns the first revision of the journal row that contains `rev`, if there is such a row.
 pub(crate) fn row_of<V: View + ?Sized>(view: &V, space: SpaceId, rev: Revision) -> Result<Option<Revision>, Fatal> {
-    let from = Group::all::<at::Journal>().range(space).start;
+    let from = KeyGroup::all::<at::Journal>().range(space).start;
     let to = successor(&at::Journal { rev }.encode(space));
     let row = view.scan(&from, &to, true, 1)?.pop();
     row.map(|(key, _)| revision_of(&key)).transpose()
@@ -301,7 +301,7 @@ pub struct TrimJournal {
 }
 
 impl Rules for TrimJournal {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: JOURNAL,
         long: false,
         frees_space: true,
@@ -311,24 +311,24 @@ impl Rules for TrimJournal {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::TrimJournal.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::TrimJournal.into());
         }
         context.check_conditions(None)?;
-        let done = Done::new(Swept { more: false });
+        let done = Applied::new(Swept { more: false });
         let kept_from = row_of(context.state, context.space, Revision(self.through.0.saturating_add(1)))?;
         let start = start(context.state, context.space)?;
         let Some(kept_from) = kept_from.filter(|from| start.is_some_and(|start| from.0 > start.0 + 1)) else {
             return Ok(done);
         };
-        let from = Group::all::<at::Journal>().range(context.space).start;
+        let from = KeyGroup::all::<at::Journal>().range(context.space).start;
         let to = at::Journal { rev: kept_from }.encode(context.space);
         context.state.delete_range(from, to);
         audit::trim(context, kept_from)?;
         changes::trim(context, kept_from)?;
         let after = Revision(kept_from.0 - 1);
-        context.put_unseen(at::JournalStart {}, &JournalStartRow { after });
+        context.put_invisible(at::JournalStart {}, &JournalStartRow { after });
         Ok(done)
     }
 }
@@ -342,7 +342,7 @@ pub struct KeepPlace {
 }
 
 impl Rules for KeepPlace {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: JOURNAL,
         long: false,
         frees_space: true,
@@ -352,29 +352,29 @@ impl Rules for KeepPlace {
         names::check("place", &self.place)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::KeepPlace.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::KeepPlace.into());
         }
         context.check_conditions(None)?;
-        let done = Done::new(Swept { more: false });
+        let done = Applied::new(Swept { more: false });
         let Some(position) = self.position else {
             context
                 .state
                 .delete(at::Place { name: &self.place }.encode(context.space));
             return Ok(done);
         };
-        check_place(context, position)?;
-        let before: Option<PlaceRow> = context.read().row(at::Place { name: &self.place })?;
-        if before.is_none_or(|before| order(before.position) < order(position)) {
-            context.put_unseen(at::Place { name: &self.place }, &PlaceRow { position });
+        check_cursor(context, position)?;
+        let before: Option<CursorRow> = context.read().row(at::Place { name: &self.place })?;
+        if before.is_none_or(|before| sort_key(before.position) < sort_key(position)) {
+            context.put_invisible(at::Place { name: &self.place }, &CursorRow { position });
         }
         Ok(done)
     }
 }
 
 /// Refuses a position that is from another epoch or ahead of the state.
-pub(crate) fn check_place<V: View>(context: &Context<'_, V>, position: Position) -> Result<(), Stop> {
+pub(crate) fn check_cursor<V: View>(context: &Context<'_, V>, position: Position) -> Result<(), Stop> {
     if (position.epoch, position.space) != (context.system.epoch, context.space) {
         return Err(Refusal::OtherEpoch { position }.into());
     }
@@ -385,6 +385,6 @@ pub(crate) fn check_place<V: View>(context: &Context<'_, V>, position: Position)
 }
 
 /// Returns the sort key for positions within one space.
-pub fn order(position: Position) -> (Epoch, Revision, u32) {
+pub fn sort_key(position: Position) -> (Epoch, Revision, u32) {
     (position.epoch, position.revision, position.index)
 }

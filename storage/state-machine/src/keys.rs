@@ -9,15 +9,15 @@ use std::ops::Range;
 
 use crate::audit::{AuditRow, AuditorsRow};
 use crate::bans::BanRow;
-use crate::blocks::{BlockedRow, ShunnedRow};
+use crate::blocks::{BlockedRow, EverBlockedRow};
 use crate::changes::NamedRow;
 use crate::changes::index::{KindBlockRow, KindIndexStartRow};
 use crate::codec::Kind;
 use crate::consumers::{DeadRow, QueueRow, WindowRow};
-use crate::contents::{ContentRow, Digest, KeptRow};
+use crate::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::direct::DirectRow;
 use crate::elections::{CandidateRow, ElectionRow, ElectionsRow};
-use crate::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnnamedRow, UsageRow};
+use crate::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnreferencedRow, UsageRow};
 use crate::identities::{IdentityRow, UserIdentityRow};
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::incoming::IncomingRow;
@@ -25,22 +25,22 @@ use crate::invitations::{InvitationRow, UserInvitationRow};
 use crate::locks::{SharerRow, SharerSinceRow};
 use crate::mentions::{MentionRow, ThreadMentionRow};
 use crate::new_password::PasswordTokenRow;
-use crate::own::OwnRow;
+use crate::own::PrivateEventRow;
 use crate::pins::PinRow;
-use crate::purges::{PurgeRow, PurgingRow};
-use crate::push::{DevicesRow, EagerRow, ImportedAnswerRow, NotifierRow, PushKeyRow, WishesRow};
-use crate::reactions::{ReactedRow, ReactionsRow};
+use crate::purges::{PendingPurgeRow, PurgeRow};
+use crate::push::{DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, PushKeyRow, PushSettingsRow};
+use crate::reactions::{ReactionsRow, UserReactionsRow};
 use crate::records::{RecordRow, RecordTimerRow};
 use crate::rejection::Fatal;
 use crate::reports::{ReportRow, ReportedRow};
-use crate::retention::{ForgetfulRow, HourRow};
+use crate::retention::{HourRow, RetentionIndexRow};
 use crate::rows::*;
 use crate::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
-use crate::threads::{AnswerRow, LastAnswerRow, ThreadReadRow, ThreadRow};
+use crate::threads::{LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
 use crate::user_data::{DataKeysRow, DataRow};
 
 /// A row key, with the type of the row that is stored under it.
-pub(crate) trait Place<'a>: Copy + Debug {
+pub(crate) trait RowKey<'a>: Copy + Debug {
     type Row: Row;
     const TAG: u8;
 
@@ -52,15 +52,15 @@ pub(crate) trait Place<'a>: Copy + Debug {
 
 /// The event that deletes a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Goes {
+enum DeletedWith {
     /// The code of the row's own concept deletes it.
-    ByItself,
+    Nothing,
     /// Deleting the user deletes the row. The key begins with the user.
-    WithUser,
+    User,
     /// Deleting the room deletes the row. The key begins with the room.
-    WithRoom,
+    Room,
     /// Redacting the message or deleting the room deletes the row. The key begins with the room and the seq.
-    WithMessage,
+    Message,
 }
 
 macro_rules! keys {
@@ -99,9 +99,9 @@ macro_rules! keys {
             /// Decodes a key and its space. Returns `None` if the bytes are not a valid key.
             pub fn decode(bytes: &'a [u8]) -> Option<(SpaceId, Key<'a>)> {
                 let mut reader = Reader(bytes);
-                let space = SpaceId(reader.small()?);
+                let space = SpaceId(reader.u32()?);
                 let key = match reader.take::<1>()?[0] {
-                    $($tag => Key::$key(at::$key { $($field: Part::read(&mut reader)?,)* }),)*
+                    $($tag => Key::$key(at::$key { $($field: KeyField::read(&mut reader)?,)* }),)*
                     _ => return None,
                 };
                 reader.0.is_empty().then_some((space, key))
@@ -113,7 +113,7 @@ macro_rules! keys {
                 const KIND: Kind = Kind::new($kind, stringify!($row));
             }
 
-            impl<'a> Place<'a> for at::$key $(<$life>)? {
+            impl<'a> RowKey<'a> for at::$key $(<$life>)? {
                 type Row = $row;
                 const TAG: u8 = $tag;
 
@@ -137,11 +137,11 @@ macro_rules! keys {
         #[cfg(test)]
         fn encode(key: &Key<'_>, space: SpaceId) -> Vec<u8> {
             match key {
-                $(Key::$key(key) => Place::encode(key, space),)*
+                $(Key::$key(key) => RowKey::encode(key, space),)*
             }
         }
 
-        const GOES: &[(u8, Goes)] = &[$(($tag, Goes::$goes)),*];
+        const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$goes)),*];
     };
 }
 
@@ -149,207 +149,207 @@ macro_rules! keys {
 // changes.
 keys! {
     /// The space's counters and clock: one row, written with every change.
-    System {} = 0x01, SystemRow = 16, ByItself;
+    System {} = 0x01, SystemRow = 16, Nothing;
     /// The cluster version. The row is absent at version 1.
-    Version {} = 0x02, VersionRow = 29, ByItself;
+    Version {} = 0x02, VersionRow = 29, Nothing;
     /// The time of the next sweep of the expiry queue, and related counters.
-    Timers {} = 0x03, TimersRow = 30, ByItself;
+    Timers {} = 0x03, TimersRow = 30, Nothing;
     /// The start of the journal.
-    JournalStart {} = 0x04, JournalStartRow = 40, ByItself;
+    JournalStart {} = 0x04, JournalStartRow = 40, Nothing;
     /// The nodes that export the audit.
-    Auditors {} = 0x05, AuditorsRow = 135, ByItself;
+    Auditors {} = 0x05, AuditorsRow = 135, Nothing;
     /// The start of the journal's index by kind.
-    KindIndexStart {} = 0x06, KindIndexStartRow = 205, ByItself;
+    KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
 
     /// A user.
-    User { user: UserId } = 0x10, UserRow = 17, ByItself;
+    User { user: UserId } = 0x10, UserRow = 17, Nothing;
     /// Maps a name to the user who currently has it.
-    UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, ByItself;
+    UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, Nothing;
     /// A session, by its token's hash.
-    Session { token: TokenHash } = 0x12, SessionRow = 33, ByItself;
+    Session { token: TokenHash } = 0x12, SessionRow = 33, Nothing;
     /// A session of the user, by the revision that created it.
-    UserSession { user: UserId, began: Revision } = 0x13, UserSessionRow = 34, ByItself;
+    UserSession { user: UserId, began: Revision } = 0x13, UserSessionRow = 34, Nothing;
 
     /// Marks a user as an admin. Used to check whether another admin exists.
-    Admin { user: UserId } = 0x16, AdminRow = 47, WithUser;
+    Admin { user: UserId } = 0x16, AdminRow = 47, User;
     /// A former name of the user. It resolves to the user until the user is deleted.
-    FormerName<'a> { user: UserId, name: &'a str } = 0x17, FormerNameRow = 48, WithUser;
+    FormerName<'a> { user: UserId, name: &'a str } = 0x17, FormerNameRow = 48, User;
     /// The token with which the user may set a new password.
-    PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, WithUser;
+    PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, User;
     /// A private event of the user, by revision. See [`crate::own`].
-    Own { user: UserId, rev: Revision, index: u32 } = 0x19, OwnRow = 50, WithUser;
+    Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User;
     /// A room that the user is invited to.
-    UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, WithUser;
+    UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, User;
     /// A block of `other` by `user`.
-    Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, WithUser;
+    Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, User;
     /// Marks a user who has ever been blocked.
-    Shunned { user: UserId } = 0x1c, ShunnedRow = 59, WithUser;
+    Shunned { user: UserId } = 0x1c, EverBlockedRow = 59, User;
     /// The direct room of two people. `one` has the lower id.
-    Direct { one: UserId, two: UserId } = 0x1d, DirectRow = 60, WithUser;
+    Direct { one: UserId, two: UserId } = 0x1d, DirectRow = 60, User;
     /// Maps an external identity to its user.
-    Identity<'a> { name: &'a str } = 0x1e, IdentityRow = 133, ByItself;
+    Identity<'a> { name: &'a str } = 0x1e, IdentityRow = 133, Nothing;
     /// An external identity of the user.
-    UserIdentity<'a> { user: UserId, name: &'a str } = 0x1f, UserIdentityRow = 134, WithUser;
+    UserIdentity<'a> { user: UserId, name: &'a str } = 0x1f, UserIdentityRow = 134, User;
     /// The list of keys in the user's private data.
-    DataKeys { user: UserId } = 0x14, DataKeysRow = 45, WithUser;
+    DataKeys { user: UserId } = 0x14, DataKeysRow = 45, User;
     /// One value in the user's private data.
-    Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, WithUser;
+    Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, User;
 
     /// The position up to which changes have been claimed for push notifications.
-    Notifier {} = 0x80, NotifierRow = 160, ByItself;
+    Notifier {} = 0x80, NotifierRow = 160, Nothing;
     /// The key that signs web push requests.
-    PushKey {} = 0x81, PushKeyRow = 161, ByItself;
+    PushKey {} = 0x81, PushKeyRow = 161, Nothing;
     /// The user's devices for push notifications.
-    Devices { user: UserId } = 0x82, DevicesRow = 162, ByItself;
+    Devices { user: UserId } = 0x82, DevicesRow = 162, Nothing;
     /// The user's push settings.
-    Wishes { user: UserId } = 0x83, WishesRow = 163, WithUser;
+    Wishes { user: UserId } = 0x83, PushSettingsRow = 163, User;
     /// A user who is notified of all messages.
-    Eager { user: UserId } = 0x84, EagerRow = 164, ByItself;
+    Eager { user: UserId } = 0x84, NotifyAllRow = 164, Nothing;
     /// Marks an imported thread reply, which triggers no notifications.
-    ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedAnswerRow = 165, WithMessage;
+    ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedReplyRow = 165, Message;
 
     /// The fields of a room that rarely change: name, kind, title, attributes.
-    Room { room: RoomId } = 0x20, RoomRow = 19, ByItself;
+    Room { room: RoomId } = 0x20, RoomRow = 19, Nothing;
     /// Maps a name to the room that currently has it.
-    RoomName<'a> { name: &'a str } = 0x21, RoomNameRow = 20, ByItself;
+    RoomName<'a> { name: &'a str } = 0x21, RoomNameRow = 20, Nothing;
     /// The fields of a room that change with every message, such as its last seq.
-    RoomTail { room: RoomId } = 0x22, RoomTailRow = 21, ByItself;
+    RoomTail { room: RoomId } = 0x22, RoomTailRow = 21, Nothing;
     /// A member, keyed by name so that the list is ordered. The row holds the user's id, so that a later user with the
     /// same name is not a member.
-    Member<'a> { room: RoomId, user: &'a str } = 0x23, MemberRow = 22, WithRoom;
+    Member<'a> { room: RoomId, user: &'a str } = 0x23, MemberRow = 22, Room;
     /// A room that the user is a member of, keyed by the room's name so that the list is ordered. The row holds the
     /// room's id.
-    UserRoom<'a> { user: UserId, room: &'a str } = 0x24, UserRoomRow = 23, ByItself;
+    UserRoom<'a> { user: UserId, room: &'a str } = 0x24, UserRoomRow = 23, Nothing;
 
     /// A user who is banned from the room.
-    Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, WithRoom;
+    Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, Room;
     /// A user who is invited to the room.
-    Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, WithRoom;
+    Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room;
 
     /// Marks a room that has a retention limit.
-    Forgetful { room: RoomId } = 0x28, ForgetfulRow = 128, WithRoom;
+    Forgetful { room: RoomId } = 0x28, RetentionIndexRow = 128, Room;
     /// The progress of redacting all messages of one sender, by the revision that started it.
-    Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, WithRoom;
+    Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, Room;
     /// Marks an unfinished `Purge`.
-    Purging { room: RoomId, began: Revision } = 0x2a, PurgingRow = 130, WithRoom;
+    Purging { room: RoomId, began: Revision } = 0x2a, PendingPurgeRow = 130, Room;
 
     /// A deleted room that had too many members to notify each of them.
-    GoneRoom { room: RoomId } = 0x25, GoneRoomRow = 51, ByItself;
+    GoneRoom { room: RoomId } = 0x25, DeletedRoomRow = 51, Nothing;
 
     /// A message.
-    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, WithRoom;
+    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room;
     /// The message that a sender first sent under a `client_id`.
-    ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, WithRoom;
+    ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
     /// A room event other than a send. `index` numbers the events of a revision, from 0.
-    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, WithRoom;
+    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room;
     /// An earlier text of a message, by the revision that set it.
-    MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, WithMessage;
+    MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message;
 
     /// The reactions to a message, each with its count.
-    Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, WithMessage;
+    Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message;
     /// One user's reactions to a message.
-    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, ReactedRow = 43, WithMessage;
+    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message;
     /// A pinned message.
-    Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, WithMessage;
+    Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, Message;
     /// A message that mentions the user. Root's id stands for a mention of the whole room.
-    Mention { room: RoomId, user: UserId, seq: Seq } = 0x37, MentionRow = 52, WithRoom;
+    Mention { room: RoomId, user: UserId, seq: Seq } = 0x37, MentionRow = 52, Room;
 
     /// The thread under a message, with its number of replies.
-    Thread { room: RoomId, seq: Seq } = 0x38, ThreadRow = 53, WithRoom;
+    Thread { room: RoomId, seq: Seq } = 0x38, ThreadRow = 53, Room;
     /// A reply in a thread.
-    Answer { room: RoomId, thread: Seq, seq: Seq } = 0x39, AnswerRow = 54, WithRoom;
+    Answer { room: RoomId, thread: Seq, seq: Seq } = 0x39, ReplyRow = 54, Room;
     /// A thread, keyed by its last reply so that the list is ordered.
-    LastAnswer { room: RoomId, seq: Seq } = 0x3a, LastAnswerRow = 55, WithRoom;
+    LastAnswer { room: RoomId, seq: Seq } = 0x3a, LastReplyRow = 55, Room;
     /// How far a member has read a thread.
-    ThreadRead { room: RoomId, user: UserId, thread: Seq } = 0x3b, ThreadReadRow = 56, WithRoom;
+    ThreadRead { room: RoomId, user: UserId, thread: Seq } = 0x3b, ThreadReadRow = 56, Room;
     /// A thread reply that mentions the member. It is kept until the member has read the thread that far.
-    ThreadMention { room: RoomId, user: UserId, thread: Seq, seq: Seq } = 0x3d, ThreadMentionRow = 207, WithRoom;
+    ThreadMention { room: RoomId, user: UserId, thread: Seq, seq: Seq } = 0x3d, ThreadMentionRow = 207, Room;
 
     /// A user who has reported the message.
-    Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, WithMessage;
+    Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
 
     /// A file content, by its digest.
-    Content { digest: Digest } = 0x70, ContentRow = 140, ByItself;
+    Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;
     /// A file content, by the revision that added it.
-    Kept { since: Revision } = 0x71, KeptRow = 141, ByItself;
+    Kept { since: Revision } = 0x71, ContentByRevisionRow = 141, Nothing;
     /// An uploaded file.
-    File { file: FileId } = 0x72, FileRow = 142, ByItself;
+    File { file: FileId } = 0x72, FileRow = 142, Nothing;
     /// A room whose messages refer to the file.
-    FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, ByItself;
+    FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, Nothing;
     /// The reverse index of `FileRoom`. It outlives the room until the sweep has released the file.
-    RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, ByItself;
+    RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, Nothing;
     /// A deleted room that still has `RoomFile` rows.
-    DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, ByItself;
+    DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
     /// The removal queue of files without references.
-    Unnamed { goes_ms: u64, file: FileId } = 0x76, UnnamedRow = 146, ByItself;
+    Unnamed { goes_ms: u64, file: FileId } = 0x76, UnreferencedRow = 146, Nothing;
     /// The size and number of the user's files, for the quota.
-    Usage { user: UserId } = 0x77, UsageRow = 147, WithUser;
+    Usage { user: UserId } = 0x77, UsageRow = 147, User;
 
     /// The result stored under an idempotency key. The caller is a user or root.
-    Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, ByItself;
+    Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, Nothing;
     /// The expiry queue of `Dedup` records.
-    DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, ByItself;
+    DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, Nothing;
     /// The expiry queue for everything in [`Expiring`].
-    Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, ByItself;
+    Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
 
     /// A report about a message, by the revision that created it.
-    Report { rev: Revision } = 0x43, ReportRow = 132, ByItself;
+    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing;
 
     /// A lock and its exclusive holder.
-    Lock { lock: LockId } = 0x50, LockRow = 35, ByItself;
+    Lock { lock: LockId } = 0x50, LockRow = 35, Nothing;
     /// Maps a name to its lock.
-    LockName<'a> { name: &'a str } = 0x51, LockNameRow = 36, ByItself;
+    LockName<'a> { name: &'a str } = 0x51, LockNameRow = 36, Nothing;
     /// A waiter for the lock, keyed by the revision at which it began to wait, so that waiters are served in order.
-    Waiter { lock: LockId, since: Revision } = 0x52, WaiterRow = 37, ByItself;
+    Waiter { lock: LockId, since: Revision } = 0x52, WaiterRow = 37, Nothing;
     /// A lock waiter, indexed by the node on which it waits.
-    HomeWaiter { node: u64, lock: LockId, since: Revision } = 0x53, HomeWaiterRow = 38, ByItself;
+    HomeWaiter { node: u64, lock: LockId, since: Revision } = 0x53, NodeWaiterRow = 38, Nothing;
     /// A holder of a shared lock.
-    Sharer { lock: LockId, token: FencingToken } = 0x54, SharerRow = 170, ByItself;
+    Sharer { lock: LockId, token: FencingToken } = 0x54, SharerRow = 170, Nothing;
     /// A holder of a shared lock, indexed by the revision of its request.
-    SharerSince { lock: LockId, since: Revision } = 0x55, SharerSinceRow = 171, ByItself;
+    SharerSince { lock: LockId, since: Revision } = 0x55, SharerSinceRow = 171, Nothing;
 
     /// Counters over all elections.
-    Elections {} = 0x56, ElectionsRow = 172, ByItself;
+    Elections {} = 0x56, ElectionsRow = 172, Nothing;
     /// An election and its leader.
-    Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, ByItself;
+    Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, Nothing;
     /// A candidate, by the revisions that created the election and the candidate.
-    Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, ByItself;
+    Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, Nothing;
 
     /// A record, by its collection and key: see `joined`.
-    Record<'a> { name: &'a str } = 0x90, RecordRow = 175, ByItself;
+    Record<'a> { name: &'a str } = 0x90, RecordRow = 175, Nothing;
     /// A record with a ttl, by the revision of its last change.
-    RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, ByItself;
+    RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, Nothing;
 
     /// Counters over all services.
-    Services {} = 0x92, ServicesRow = 177, ByItself;
+    Services {} = 0x92, ServicesRow = 177, Nothing;
     /// A service that has instances.
-    Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, ByItself;
+    Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, Nothing;
     /// An instance, by its service and name: see `joined`.
-    Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, ByItself;
+    Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, Nothing;
     /// An instance's expiry timer, by the revision of the instance's last change.
-    InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, ByItself;
+    InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, Nothing;
 
     /// The name of an object that a revision changed, for objects that have no numeric id for the journal.
-    Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, ByItself;
+    Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, Nothing;
     /// The settings of a consumer group or a hook.
-    Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, ByItself;
+    Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, Nothing;
     /// A queue's cursor and pending changes, by the revision that created the queue.
-    Window { queue: Revision } = 0xa2, WindowRow = 202, ByItself;
+    Window { queue: Revision } = 0xa2, WindowRow = 202, Nothing;
     /// A dead letter of a queue.
-    Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, ByItself;
+    Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, Nothing;
     /// An incoming hook, by the hash of its secret.
-    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, WithRoom;
+    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room;
 
     /// The changes of a log entry, by its first revision.
-    Journal { rev: Revision } = 0x60, JournalRow = 39, ByItself;
+    Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
     /// A block of revisions in which the journal has a change of this kind.
-    KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, ByItself;
+    KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, Nothing;
     /// The audit records of a revision.
-    Audit { rev: Revision } = 0x63, AuditRow = 136, ByItself;
+    Audit { rev: Revision } = 0x63, AuditRow = 136, Nothing;
     /// An hour of the replicated clock in which changes were made. Used to find revisions by age.
-    Hour { hour: u64 } = 0x62, HourRow = 63, ByItself;
+    Hour { hour: u64 } = 0x62, HourRow = 63, Nothing;
     /// The cursor of a journal follower.
-    Place<'a> { name: &'a str } = 0x61, PlaceRow = 41, ByItself;
+    Place<'a> { name: &'a str } = 0x61, CursorRow = 41, Nothing;
 }
 
 /// An item in the expiry queue.
@@ -386,20 +386,20 @@ pub(crate) fn joined(name: &str, text: &str) -> String {
 }
 
 /// Splits a text that [`joined`] produced.
-pub(crate) fn parted(text: &str) -> Result<(&str, &str), Fatal> {
+pub(crate) fn split_joined(text: &str) -> Result<(&str, &str), Fatal> {
     let parts = text.split_once('/');
     parts.ok_or_else(|| Fatal::Corrupt(format!("malformed key: {text:?}")))
 }
 
 /// A contiguous range of keys: all keys of one type, or those that begin with the same fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Group {
+pub(crate) struct KeyGroup {
     tag: u8,
     first: Vec<u8>,
 }
 
-impl Group {
-    pub(crate) fn all<'k, K: Place<'k>>() -> Self {
+impl KeyGroup {
+    pub(crate) fn all<'k, K: RowKey<'k>>() -> Self {
         Self {
             tag: K::TAG,
             first: Vec::new(),
@@ -407,19 +407,19 @@ impl Group {
     }
 
     /// Selects the keys that begin with `first`, which is the key's first field or a pair of its first two fields.
-    pub(crate) fn of<'k, K: Place<'k>>(first: impl First) -> Self {
+    pub(crate) fn of<'k, K: RowKey<'k>>(first: impl KeyPrefix) -> Self {
         Self::with_tag(K::TAG, first)
     }
 
     /// Selects the keys whose text begins with `text`. Only for keys that have no other field.
-    pub(crate) fn beginning<'k, K: Place<'k>>(text: &str) -> Self {
+    pub(crate) fn with_text_prefix<'k, K: RowKey<'k>>(text: &str) -> Self {
         Self {
             tag: K::TAG,
             first: text.as_bytes().to_vec(),
         }
     }
 
-    fn with_tag(tag: u8, first: impl First) -> Self {
+    fn with_tag(tag: u8, first: impl KeyPrefix) -> Self {
         let mut writer = Writer(Vec::new());
         first.write_first(&mut writer);
         Self { tag, first: writer.0 }
@@ -435,33 +435,33 @@ impl Group {
 }
 
 /// Returns the key groups that are deleted with a user.
-pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = Group> {
-    let theirs = GOES.iter().filter(|(_, goes)| *goes == Goes::WithUser);
-    theirs.map(move |(tag, _)| Group::with_tag(*tag, user))
+pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::User);
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, user))
 }
 
 /// Returns the key groups that are deleted with a room.
-pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = Group> {
-    let theirs = GOES
+pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH
         .iter()
-        .filter(|(_, goes)| matches!(goes, Goes::WithRoom | Goes::WithMessage));
-    theirs.map(move |(tag, _)| Group::with_tag(*tag, room))
+        .filter(|(_, goes)| matches!(goes, DeletedWith::Room | DeletedWith::Message));
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, room))
 }
 
 /// Returns the key groups that are deleted when a message is redacted.
-pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = Group> {
-    let theirs = GOES.iter().filter(|(_, goes)| *goes == Goes::WithMessage);
-    theirs.map(move |(tag, _)| Group::with_tag(*tag, (room, seq)))
+pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::Message);
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, (room, seq)))
 }
 
 /// Returns the key ranges of the messages `from..to` and of the rows that belong to them.
 pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
     let own = [
-        <at::Message as Place>::TAG,
-        <at::Thread as Place>::TAG,
-        <at::Answer as Place>::TAG,
+        <at::Message as RowKey>::TAG,
+        <at::Thread as RowKey>::TAG,
+        <at::Answer as RowKey>::TAG,
     ];
-    let theirs = GOES.iter().filter(|(_, goes)| *goes == Goes::WithMessage);
+    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::Message);
     theirs.map(|(tag, _)| *tag).chain(own).map(move |tag| {
         let place = |seq: Seq| {
             let mut writer = Writer::new(space, tag);
@@ -473,20 +473,20 @@ pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> i
 }
 
 /// A field of a key.
-trait Part<'a>: Sized {
+trait KeyField<'a>: Sized {
     fn write(&self, writer: &mut Writer);
     fn read(reader: &mut Reader<'a>) -> Option<Self>;
 }
 
 macro_rules! numbers {
     ($($id:ident),*) => {$(
-        impl Part<'_> for $id {
+        impl KeyField<'_> for $id {
             fn write(&self, writer: &mut Writer) {
                 writer.number(self.0);
             }
 
             fn read(reader: &mut Reader<'_>) -> Option<Self> {
-                reader.number().map($id)
+                reader.u64().map($id)
             }
         }
     )*};
@@ -494,29 +494,29 @@ macro_rules! numbers {
 
 numbers!(UserId, RoomId, LockId, Revision, Seq, FencingToken);
 
-impl Part<'_> for u64 {
+impl KeyField<'_> for u64 {
     fn write(&self, writer: &mut Writer) {
         writer.number(*self);
     }
 
     fn read(reader: &mut Reader<'_>) -> Option<Self> {
-        reader.number()
+        reader.u64()
     }
 }
 
-impl Part<'_> for u32 {
+impl KeyField<'_> for u32 {
     fn write(&self, writer: &mut Writer) {
         writer.bytes(&self.to_be_bytes());
     }
 
     fn read(reader: &mut Reader<'_>) -> Option<Self> {
-        reader.small()
+        reader.u32()
     }
 }
 
 macro_rules! arrays {
     ($($id:ident),*) => {$(
-        impl Part<'_> for $id {
+        impl KeyField<'_> for $id {
             fn write(&self, writer: &mut Writer) {
                 writer.bytes(&self.0);
             }
@@ -530,7 +530,7 @@ macro_rules! arrays {
 
 arrays!(TokenHash, Digest, FileId);
 
-impl<'a> Part<'a> for &'a str {
+impl<'a> KeyField<'a> for &'a str {
     fn write(&self, writer: &mut Writer) {
         writer.bytes(self.as_bytes());
     }
@@ -541,7 +541,7 @@ impl<'a> Part<'a> for &'a str {
     }
 }
 
-impl Part<'_> for Expiring {
+impl KeyField<'_> for Expiring {
     fn write(&self, writer: &mut Writer) {
         match *self {
             Expiring::Lock(lock) => {
@@ -577,30 +577,30 @@ impl Part<'_> for Expiring {
 
     fn read(reader: &mut Reader<'_>) -> Option<Self> {
         Some(match reader.take::<1>()?[0] {
-            expiring::LOCK => Expiring::Lock(Part::read(reader)?),
-            expiring::WAITER => Expiring::Waiter(Part::read(reader)?, Part::read(reader)?),
-            expiring::SESSION => Expiring::Session(Part::read(reader)?, Part::read(reader)?),
-            expiring::SHARER => Expiring::Sharer(Part::read(reader)?, Part::read(reader)?),
-            expiring::CANDIDATE => Expiring::Candidate(Part::read(reader)?, Part::read(reader)?),
-            expiring::RECORD => Expiring::Record(Part::read(reader)?),
-            expiring::INSTANCE => Expiring::Instance(Part::read(reader)?),
+            expiring::LOCK => Expiring::Lock(KeyField::read(reader)?),
+            expiring::WAITER => Expiring::Waiter(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::SESSION => Expiring::Session(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::SHARER => Expiring::Sharer(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::CANDIDATE => Expiring::Candidate(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::RECORD => Expiring::Record(KeyField::read(reader)?),
+            expiring::INSTANCE => Expiring::Instance(KeyField::read(reader)?),
             _ => return None,
         })
     }
 }
 
 /// The first fields of a key.
-pub(crate) trait First {
+pub(crate) trait KeyPrefix {
     fn write_first(&self, writer: &mut Writer);
 }
 
-impl<P: for<'a> Part<'a>> First for P {
+impl<P: for<'a> KeyField<'a>> KeyPrefix for P {
     fn write_first(&self, writer: &mut Writer) {
         self.write(writer);
     }
 }
 
-impl<P: for<'a> Part<'a>, Q: for<'a> Part<'a>> First for (P, Q) {
+impl<P: for<'a> KeyField<'a>, Q: for<'a> KeyField<'a>> KeyPrefix for (P, Q) {
     fn write_first(&self, writer: &mut Writer) {
         self.0.write(writer);
         self.1.write(writer);
@@ -652,11 +652,11 @@ impl<'a> Reader<'a> {
         Some(*taken)
     }
 
-    fn number(&mut self) -> Option<u64> {
+    fn u64(&mut self) -> Option<u64> {
         self.take().map(u64::from_be_bytes)
     }
 
-    fn small(&mut self) -> Option<u32> {
+    fn u32(&mut self) -> Option<u32> {
         self.take().map(u32::from_be_bytes)
     }
 }
@@ -769,7 +769,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_encoded_is_decoded(space in any::<u32>(), fields in fields()) {
+        fn keys_round_trip(space in any::<u32>(), fields in fields()) {
             let bytes = key(&fields).encode(SpaceId(space));
             prop_assert_eq!(Key::decode(&bytes), Some((SpaceId(space), key(&fields))));
         }
@@ -790,7 +790,7 @@ mod tests {
     fn a_group_holds_its_keys_and_no_others() {
         let space = SpaceId::MAIN;
         for id in [0, 1, 255, 256, u64::MAX] {
-            let range = Group::of::<at::Message>(RoomId(id)).range(space);
+            let range = KeyGroup::of::<at::Message>(RoomId(id)).range(space);
             for seq in [0, 1, u64::MAX] {
                 assert!(
                     range.contains(
@@ -810,8 +810,8 @@ mod tests {
                     })
                     .encode(space)
                 };
-                let of_room = Group::of::<at::MessageRevision>(RoomId(id)).range(space);
-                let of_message = Group::of::<at::MessageRevision>((RoomId(id), Seq(seq))).range(space);
+                let of_room = KeyGroup::of::<at::MessageRevision>(RoomId(id)).range(space);
+                let of_message = KeyGroup::of::<at::MessageRevision>((RoomId(id), Seq(seq))).range(space);
                 assert!(of_room.contains(&revision(id, seq)) && of_message.contains(&revision(id, seq)));
                 assert!(!of_room.contains(&revision(id.wrapping_add(1), seq)));
                 assert!(!of_message.contains(&revision(id, seq.wrapping_add(1))));
@@ -839,12 +839,12 @@ mod tests {
             );
         }
         assert!(
-            Group::all::<at::UserName>()
+            KeyGroup::all::<at::UserName>()
                 .range(space)
                 .contains(&Key::UserName(at::UserName { name: "\u{10ffff}" }).encode(space))
         );
         assert!(
-            !Group::all::<at::UserName>()
+            !KeyGroup::all::<at::UserName>()
                 .range(space)
                 .contains(&Key::UserName(at::UserName { name: "a" }).encode(SpaceId(2)))
         );
@@ -975,7 +975,7 @@ mod tests {
 
     /// Session tokens sort by their bytes, a user's sessions by their start, and the expiry queue by time.
     #[test]
-    fn sessions_sort_as_they_must_and_stay_in_their_group() {
+    fn session_keys_sort_correctly_and_stay_in_their_group() {
         let space = SpaceId::MAIN;
         let sorted = |keys: &[Key<'_>]| {
             let bytes: Vec<_> = keys.iter().map(|key| key.encode(space)).collect();
@@ -1018,11 +1018,11 @@ mod tests {
             })
         };
         sorted(&[at(1, 1), at(1, 2), lock(2), at(2, 1), at(u64::MAX, 0)]);
-        let group = Group::of::<at::UserSession>(UserId(1)).range(space);
+        let group = KeyGroup::of::<at::UserSession>(UserId(1)).range(space);
         assert!(group.contains(&of(1, 0).encode(space)) && group.contains(&of(1, u64::MAX).encode(space)));
         assert!(!group.contains(&of(0, u64::MAX).encode(space)) && !group.contains(&of(2, 0).encode(space)));
         assert!(
-            Group::all::<at::Expiry>()
+            KeyGroup::all::<at::Expiry>()
                 .range(space)
                 .contains(&at(u64::MAX, u64::MAX).encode(space))
         );

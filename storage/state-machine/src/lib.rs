@@ -73,12 +73,12 @@ pub mod version;
 pub mod view;
 
 pub use apply::timers::Tick;
-pub use apply::{Act, Outcome, apply};
+pub use apply::{Outcome, TypedCommand, apply};
 pub use audit::{KeepAudit, NoteAudit};
 pub use bans::{BanUser, ListBans, NewBan};
 pub use blocks::{BlockUser, ListBlocked};
 pub use command::{
-    Caller, Command, Conditions, EntryMeta, Envelope, Home, Idempotency, IfLock, IfMatchAny, PackedEntry,
+    Caller, Command, Conditions, EntryMeta, Envelope, Idempotency, IfLock, IfMatchAny, PackedEntry, WaiterNode,
 };
 pub use direct::OpenDirect;
 pub use directory::FindRooms;
@@ -88,9 +88,9 @@ pub use entity::{
     Join, Lock, LockHolder, LockWait, LockWaiter, Member, Message, MessageRef, MessageRevision, Retention, Role, Room,
     RoomKind, User, UserRole,
 };
-pub use event::{Event, EventBody, Fact, Topic};
-pub use files::{AddFile, FileId, GetFile, MayUpload, SweepFiles};
-pub use history::{GetMessage, GetPage, Page, PageEnds, PageSink, StoredPage};
+pub use event::{Event, EventBody, FieldValue, Topic};
+pub use files::{AddFile, CheckUpload, FileId, GetFile, SweepFiles};
+pub use history::{GetMessage, GetPage, Page, PageBounds, PageSink, StoredPage};
 pub use identities::{Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity};
 pub use ids::{
     Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, SpaceId, TokenHash, UserId, WaiterId,
@@ -105,14 +105,16 @@ pub use members::{ListMembers, MuteRoom, PutMember, RemoveMember};
 pub use memory::{Memory, MemoryView, state_hash};
 pub use mentions::Mentions;
 pub use messages::{NewMessage, SendMessages};
-pub use new_life::NewLife;
-pub use new_password::{AllowPassword, MaySetPassword, SetPassword};
-pub use news::{Audience, FollowJournal, GetNews, GetNewsOfRooms, News, NewsBody, NewsPage, Steps, To};
+pub use new_life::NewEpoch;
+pub use new_password::{AllowPassword, CheckPasswordToken, SetPassword};
+pub use news::{
+    Audience, FeedEvent, FeedEventBody, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, JournalSteps, Recipients,
+};
 pub use overview::{Activity, GetSummaries, GetSummary, ListActivity, ListMemberships, Memberships, Summary};
-pub use own::Own;
+pub use own::PrivateEvent;
 pub use pins::{ListPins, PinMessage, Pinned};
 pub use purges::{AdvanceRedactions, ListRedactions, RedactAllOf};
-pub use query::{Answered, Ask, Asked, GetPosition, Listed, Query, Question, query};
+pub use query::{AnyQuery, GetPosition, ListPage, PendingQuery, Query, QueryResult, TypedQuery, query};
 pub use reactions::{ListReactions, React, Reaction, Reactor};
 pub use receipts::{GetStatus, GetUnread, ListReceipts, PutReceipts, Receipt, Unread};
 pub use records::{DeleteRecord, GetRecord, ListRecords, PutRecord, Record};

@@ -11,11 +11,11 @@ pub const KEY_BYTES_MAX: usize = 128;
 /// The maximum number of items in a page of a list.
 pub const LIMIT_MAX: u32 = 500;
 /// The maximum number of rooms in one request that sets read receipts.
-pub const ROOMS_READ_MAX: usize = 500;
+pub const RECEIPT_ROOMS_MAX: usize = 500;
 /// The maximum number of audit notes in one command.
 pub const AUDIT_NOTES_MAX: usize = 128;
 /// The maximum number of users that one request can look up.
-pub const USERS_FOUND_MAX: usize = 100;
+pub const USER_LOOKUP_MAX: usize = 100;
 pub const LIMIT_DEFAULT: u32 = 50;
 /// The maximum size of a request body, and therefore of a command.
 pub const BODY_BYTES_MAX: usize = 4 << 20;
@@ -69,13 +69,13 @@ pub const LOCK_OWNER_BYTES_MAX: usize = NAME_BYTES_MAX;
 /// waiting behind a thousand others. One command may have to scan all waiters.
 pub const LOCK_WAITERS_MAX: u32 = 1000;
 /// The maximum number of waiters that a query lists. The total count is always reported.
-pub const LOCK_WAITERS_SHOWN_MAX: usize = 100;
+pub const LOCK_WAITERS_LISTED_MAX: usize = 100;
 /// The maximum number of locks, held or free, at about 200 bytes each. At the limit, new names are refused as rate
 /// limited.
 pub const LOCKS_MAX: u64 = 1_000_000;
 /// How long a free lock is kept, on the replicated clock. After that, its last token is no longer shown. Later tokens
 /// are still larger, because they are derived from revisions.
-pub const LOCK_KEPT_MS: u64 = 24 * 60 * 60 * 1000;
+pub const FREE_LOCK_TTL_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The range of a session's lifetime, on the replicated clock.
 pub const SESSION_TTL_MS_MIN: u64 = 1000;
@@ -99,7 +99,7 @@ pub const MESSAGE_REVISIONS_MAX: usize = 1000;
 /// The maximum number of expired items that one tick sweeps. It bounds the time to apply the tick.
 pub const TICK_SWEPT_MAX: usize = 256;
 
-const _: () = assert!(LOCK_WAITERS_SHOWN_MAX <= LOCK_WAITERS_MAX as usize);
+const _: () = assert!(LOCK_WAITERS_LISTED_MAX <= LOCK_WAITERS_MAX as usize);
 const _: () = assert!(DEDUP_SWEPT_MAX > 1);
 const _: () = assert!(KIND_BYTES_MAX <= NAME_BYTES_MAX);
 const _: () = assert!(TEXT_BYTES_MAX + MESSAGE_ATTRIBUTES_BYTES_MAX < BODY_BYTES_MAX);

@@ -22,34 +22,35 @@ use bincode::{Decode, Encode};
 pub(crate) use self::breaking::Break;
 pub use self::breaking::{BreakLock, LockBroken, REASON_BYTES_MAX, check_reason};
 use self::holding::{
-    create, end, find, grant, has_room, holder_with, holders, must_lock, next_token, release, save, serve, settle,
+    can_grant, create, expire_holders, find, grant, grant_to_waiters, holder_with, holders, must_lock, next_token,
+    release, remove_exclusive_holder, save,
 };
-pub use self::sharing::{LockMode, SHARERS_MAX, SHARERS_SHOWN_MAX, ShareLock};
+pub use self::sharing::{LockMode, SHARERS_LISTED_MAX, SHARERS_MAX, ShareLock};
 pub(crate) use self::sharing::{SharerRow, SharerSinceRow, Sharers, expire_sharer};
-pub use self::shown::{FullLock, GetFullLock, GetLock, GetWait, ListFullLocks, ListLocks, homes};
+pub use self::shown::{FullLock, GetFullLock, GetLock, GetWait, ListFullLocks, ListLocks, nodes_with_waiters};
 pub(crate) use self::waiting::expire_waiter;
 pub use self::waiting::{AbandonLock, DropWaiters};
 use crate::apply::{
-    Acquired, Again, Context, Deleted, Done, LockHeld, LockWaiting, Renewed, Replay, Rules, ShareRenewed, Traits,
-    timers,
+    Acquired, Applied, CommandProperties, Context, Deleted, Idempotent, LockHeld, LockWaiting, Renewed, ReplayContext,
+    Rules, ShareRenewed, timers,
 };
 use crate::codec::Since;
-use crate::command::{Home, IfLock};
+use crate::command::{IfLock, WaiterNode};
 use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision, WaiterId};
 use crate::journal::Touched;
 use crate::keys::{Expiring, at};
-use crate::limits::{LOCK_KEPT_MS, LOCK_TTL_MS_MAX, LOCK_WAITERS_MAX};
+use crate::limits::{FREE_LOCK_TTL_MS, LOCK_TTL_MS_MAX, LOCK_WAITERS_MAX};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, HolderRow, LockRow, TimersRow, WaiterRow};
+use crate::rows::{HolderRow, LockRow, StoredResult, TimersRow, WaiterRow};
 use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::View;
 use crate::{elections, fields, names};
 
 // All shared holders must expire before their lock is deleted.
-const _: () = assert!(LOCK_TTL_MS_MAX < LOCK_KEPT_MS);
+const _: () = assert!(LOCK_TTL_MS_MAX < FREE_LOCK_TTL_MS);
 
 /// Acquires a lock exclusively. If the lock is not free, waits for up to `wait_ms`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -63,11 +64,11 @@ pub struct AcquireLock {
     /// A JSON value as text, which readers of the lock can see.
     pub data: Option<String>,
     pub waiter: WaiterId,
-    pub home: Home,
+    pub home: WaiterNode,
 }
 
 impl Rules for AcquireLock {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: false,
@@ -84,19 +85,19 @@ impl Rules for AcquireLock {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Acquired>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Acquired>, Stop> {
         acquire(context, self, LockMode::Exclusive)
     }
 }
 
-impl Again for AcquireLock {
-    fn keep(answer: &Acquired, now_ms: u64) -> Decided {
+impl Idempotent for AcquireLock {
+    fn to_record(answer: &Acquired, now_ms: u64) -> StoredResult {
         match answer {
-            Acquired::Held(held) => Decided::LockGranted {
+            Acquired::Held(held) => StoredResult::LockGranted {
                 token: held.token,
                 expires_ms: now_ms.saturating_add(held.expires_in_ms),
             },
-            Acquired::Waiting(LockWaiting { lock, since }) => Decided::LockWaiting {
+            Acquired::Waiting(LockWaiting { lock, since }) => StoredResult::LockWaiting {
                 lock: *lock,
                 since: *since,
             },
@@ -104,15 +105,15 @@ impl Again for AcquireLock {
     }
 
     /// Replays the response, and records that the client has repeated its request, possibly on another node.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Acquired, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Acquired, Stop> {
         match kept {
-            Decided::LockWaiting { lock, since } => {
-                waiting::wait_again(now, lock, since, self)?;
+            StoredResult::LockWaiting { lock, since } => {
+                waiting::retry_waiting(now, lock, since, self)?;
                 Ok(Acquired::Waiting(LockWaiting { lock, since }))
             }
-            Decided::LockGranted { token, .. } => {
-                let expires_in_ms = left_of(&now.read(), &self.lock, token, now.now_ms)?;
-                waiting::hold_again(now, token, self)?;
+            StoredResult::LockGranted { token, .. } => {
+                let expires_in_ms = remaining_ttl_ms(&now.read(), &self.lock, token, now.now_ms)?;
+                waiting::retry_granted(now, token, self)?;
                 Ok(Acquired::Held(LockHeld {
                     owner: self.owner.clone(),
                     token,
@@ -134,7 +135,7 @@ pub struct RenewLock {
 }
 
 impl Rules for RenewLock {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         // A renewal overwrites existing rows, and a full disk must not make holders lose their locks.
@@ -146,8 +147,8 @@ impl Rules for RenewLock {
         self.ttl_ms.map_or(Ok(()), fields::lock_ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Renewed>, Stop> {
-        let (id, mut row, mut holder) = own(context, &self.lock, self.token)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Renewed>, Stop> {
+        let (id, mut row, mut holder) = find_own_grant(context, &self.lock, self.token)?;
         let before_ms = holder.expires_ms;
         holder.expires_ms = context.now_ms().saturating_add(self.ttl_ms.unwrap_or(holder.ttl_ms));
         let held = held(context, &holder);
@@ -159,34 +160,34 @@ impl Rules for RenewLock {
             Renewed::Shared(ShareRenewed { held })
         };
         save(context, id, row)?;
-        Ok(Done::new(answer))
+        Ok(Applied::new(answer))
     }
 }
 
-impl Again for RenewLock {
-    fn keep(answer: &Renewed, now_ms: u64) -> Decided {
+impl Idempotent for RenewLock {
+    fn to_record(answer: &Renewed, now_ms: u64) -> StoredResult {
         match answer {
-            Renewed::Exclusive(held) => Decided::LockRenewed {
+            Renewed::Exclusive(held) => StoredResult::LockRenewed {
                 owner: held.owner.clone(),
                 token: held.token,
                 expires_ms: now_ms.saturating_add(held.expires_in_ms),
             },
-            Renewed::Shared(ShareRenewed { held }) => Decided::ShareRenewed {
+            Renewed::Shared(ShareRenewed { held }) => StoredResult::ShareRenewed {
                 owner: held.owner.clone(),
             },
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Renewed, Stop> {
-        let expires_in_ms = left_of(&now.read(), &self.lock, self.token, now.now_ms)?;
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Renewed, Stop> {
+        let expires_in_ms = remaining_ttl_ms(&now.read(), &self.lock, self.token, now.now_ms)?;
         let held = |owner| LockHeld {
             owner,
             token: self.token,
             expires_in_ms,
         };
         match kept {
-            Decided::LockRenewed { owner, .. } => Ok(Renewed::Exclusive(held(owner))),
-            Decided::ShareRenewed { owner } => Ok(Renewed::Shared(ShareRenewed { held: held(owner) })),
+            StoredResult::LockRenewed { owner, .. } => Ok(Renewed::Exclusive(held(owner))),
+            StoredResult::ShareRenewed { owner } => Ok(Renewed::Shared(ShareRenewed { held: held(owner) })),
             _ => Err(Refusal::KeyUsed.into()),
         }
     }
@@ -200,7 +201,7 @@ pub struct ReleaseLock {
 }
 
 impl Rules for ReleaseLock {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: true,
@@ -210,11 +211,11 @@ impl Rules for ReleaseLock {
         names::check("lock", &self.lock)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let (id, mut row, holder) = own(context, &self.lock, self.token)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let (id, mut row, holder) = find_own_grant(context, &self.lock, self.token)?;
         release(context, id, &mut row, &holder)?;
         save(context, id, row)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -228,18 +229,18 @@ pub(crate) fn check_held<V: View>(context: &Context<'_, V>, wanted: &IfLock) -> 
     {
         return Ok(());
     }
-    if elections::is_led_with(&read, &wanted.name, wanted.token, now_ms)? {
+    if elections::has_leader_token(&read, &wanted.name, wanted.token, now_ms)? {
         return Ok(());
     }
     if let Some((_, row)) = &found {
         breaking::check_not_broken(row, wanted.token)?;
     }
-    Err(lost(&wanted.name, wanted.token))
+    Err(lost_refusal(&wanted.name, wanted.token))
 }
 
 /// Evaluates a transaction's condition on a lock. Returns whether the lock is unchanged since `rev`, or whether it is
 /// free if `rev` is `None`.
-pub(crate) fn is_at<V: View>(
+pub(crate) fn matches_revision<V: View>(
     read: &Reader<'_, V>,
     name: &str,
     rev: Option<Revision>,
@@ -262,7 +263,7 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Resul
         return Ok(());
     }
     if row.holder.is_some() {
-        settle(context, id, &mut row)?;
+        expire_holders(context, id, &mut row)?;
         return save(context, id, row);
     }
     timers::unset(context, row.timer_ms, Expiring::Lock(id));
@@ -278,19 +279,23 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Resul
 
 // ---- Helpers ----
 
-fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: LockMode) -> Result<Done<Acquired>, Stop> {
+fn acquire<V: View>(
+    context: &mut Context<'_, V>,
+    asked: AcquireLock,
+    mode: LockMode,
+) -> Result<Applied<Acquired>, Stop> {
     let found = find(&context.read(), &asked.lock)?;
     context.check_conditions(found.as_ref().map(|(_, row)| row.rev))?;
     let (id, mut row) = match found {
         Some(found) => found,
         None => create(context, asked.lock)?,
     };
-    settle(context, id, &mut row)?;
+    expire_holders(context, id, &mut row)?;
     let since = context.rev;
-    if row.waiters == 0 && has_room(&row, mode) {
+    if row.waiters == 0 && can_grant(&row, mode) {
         let holder = HolderRow {
             owner: asked.owner,
-            caller: context.who.id,
+            caller: context.caller.id,
             token: next_token(context, id, &row),
             since,
             waiter: asked.waiter,
@@ -301,10 +306,10 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: Lock
         let answer = held(context, &holder);
         grant(context, id, &mut row, holder, mode)?;
         save(context, id, row)?;
-        return Ok(Done::new(Acquired::Held(answer)));
+        return Ok(Applied::new(Acquired::Held(answer)));
     }
     if asked.wait_ms == 0 {
-        return Err(taken(&row.name).into());
+        return Err(held_refusal(&row.name).into());
     }
     if row.waiters >= LOCK_WAITERS_MAX {
         let waiters_max = LOCK_WAITERS_MAX;
@@ -316,7 +321,7 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: Lock
     }
     let waiter = WaiterRow {
         owner: asked.owner,
-        caller: context.who.id,
+        caller: context.caller.id,
         waiter: asked.waiter,
         home: asked.home,
         ttl_ms: asked.ttl_ms,
@@ -327,15 +332,15 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: Lock
         shares: Since(mode == LockMode::Shared),
     };
     context.put(at::Waiter { lock: id, since }, &waiter);
-    waiting::put_home(context, id, since, waiter.home);
+    waiting::index_by_node(context, id, since, waiter.home);
     timers::set(context, waiter.deadline_ms, Expiring::Waiter(id, since))?;
     row.waiters += 1;
     save(context, id, row)?;
-    Ok(Done::new(Acquired::Waiting(LockWaiting { lock: id, since })))
+    Ok(Applied::new(Acquired::Waiting(LockWaiting { lock: id, since })))
 }
 
 /// Returns the named lock's id and row, and the holder with this token. The caller must be that holder or an admin.
-fn own<V: View>(
+fn find_own_grant<V: View>(
     context: &Context<'_, V>,
     name: &str,
     token: FencingToken,
@@ -349,13 +354,13 @@ fn own<V: View>(
     let named = holder_with(&read, id, &row, token, now_ms)?;
     let exclusive = row.holder.as_ref().filter(|holder| holder.expires_ms > now_ms);
     let theirs = exclusive.or(named.as_ref());
-    if theirs.is_some_and(|holder| !context.who.is_admin() && holder.caller != context.who.id) {
+    if theirs.is_some_and(|holder| !context.caller.is_admin() && holder.caller != context.caller.id) {
         return Err(Refusal::LockOfAnother { lock: name.to_owned() }.into());
     }
     context.check_conditions(Some(row.rev))?;
     match named {
         Some(holder) => Ok((id, row, holder)),
-        None => Err(lost(name, token)),
+        None => Err(lost_refusal(name, token)),
     }
 }
 
@@ -367,11 +372,11 @@ fn held<V: View>(context: &Context<'_, V>, holder: &HolderRow) -> LockHeld {
     }
 }
 
-fn taken(name: &str) -> Refusal {
+fn held_refusal(name: &str) -> Refusal {
     Refusal::LockHeld { lock: name.to_owned() }
 }
 
-fn lost(name: &str, token: FencingToken) -> Stop {
+fn lost_refusal(name: &str, token: FencingToken) -> Stop {
     let lock = name.to_owned();
     Refusal::LockLost { lock, token }.into()
 }
@@ -379,7 +384,12 @@ fn lost(name: &str, token: FencingToken) -> Stop {
 /// Returns the remaining ttl of the grant with this token, or 0 if that grant has ended. A replay cannot use the stored
 /// expiry time. The node may have released the lock because the client had disconnected, and the client would then
 /// wrongly believe that it holds the lock.
-fn left_of<V: View + ?Sized>(read: &Reader<'_, V>, name: &str, token: FencingToken, now_ms: u64) -> Result<u64, Fatal> {
+fn remaining_ttl_ms<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    name: &str,
+    token: FencingToken,
+    now_ms: u64,
+) -> Result<u64, Fatal> {
     let Some((id, row)) = find(read, name)? else {
         return Ok(0);
     };

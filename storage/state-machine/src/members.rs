@@ -3,19 +3,21 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Changed, Context, Deleted, Done, InRoom, Joined, Replay, Rules, Traits};
+use crate::apply::{
+    Applied, Changed, CommandProperties, Context, Deleted, Idempotent, Joined, ReplayContext, RoomAccess, Rules,
+};
 use crate::codec::Since;
 use crate::entity::{Member, Role, RoomKind, UserRole};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::own::{self, Own};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
-use crate::read::Named;
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::own::{self, PrivateEvent};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::read::ResolvedUser;
 use crate::refusal::Refusal;
 use crate::rejection::{Rejection, Stop};
-use crate::rows::{Decided, MemberRow, RoomTailRow, Row, UserRoomRow};
+use crate::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
 use crate::version::{MODERATION, VERSION_FIRST};
 use crate::view::View;
 use crate::{bans, blocks, invitations, names};
@@ -29,7 +31,7 @@ pub struct PutMember {
 }
 
 impl Rules for PutMember {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: false,
         frees_space: false,
@@ -40,14 +42,14 @@ impl Rules for PutMember {
         names::check("user", &self.user)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Joined>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Joined>, Stop> {
         put(context, self)
     }
 }
 
-impl Again for PutMember {
-    fn keep(Joined { member, created }: &Joined, _now_ms: u64) -> Decided {
-        Decided::Member {
+impl Idempotent for PutMember {
+    fn to_record(Joined { member, created }: &Joined, _now_ms: u64) -> StoredResult {
+        StoredResult::Member {
             role: member.role,
             joined_at_ms: member.joined_at_ms,
             joined_seq: member.joined_seq,
@@ -56,8 +58,8 @@ impl Again for PutMember {
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Joined, Stop> {
-        let Decided::Member {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Joined, Stop> {
+        let StoredResult::Member {
             role,
             joined_at_ms,
             joined_seq,
@@ -86,7 +88,7 @@ pub struct RemoveMember {
 }
 
 impl Rules for RemoveMember {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: false,
         frees_space: true,
@@ -97,7 +99,7 @@ impl Rules for RemoveMember {
         names::check("user", &self.user)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         remove(context, &self.room, &self.user)
     }
 }
@@ -110,7 +112,7 @@ pub struct MuteRoom {
 }
 
 impl Rules for MuteRoom {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: false,
@@ -120,12 +122,12 @@ impl Rules for MuteRoom {
         names::check("room", &self.room)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.room_in_path(&self.room)?;
-        bans::check(&read, &context.who, &self.room, &found)?;
+        let found = read.require_room(&self.room)?;
+        bans::check(&read, &context.caller, &self.room, &found)?;
         let room = found.room;
-        let (user, name) = (context.who.id, context.who.name.clone());
+        let (user, name) = (context.caller.id, context.caller.name.clone());
         let Some(member) = read.member(room, user, &name)? else {
             return Err(Refusal::NotAMember { room: self.room }.into());
         };
@@ -134,17 +136,17 @@ impl Rules for MuteRoom {
             let muted = Since(self.muted);
             context.put(at::Member { room, user: &name }, &MemberRow { muted, ..member });
             let mut tail = context.read().tail(room)?;
-            tail.told = Since(context.rev);
+            tail.feed_rev = Since(context.rev);
             context.put(at::RoomTail { room }, &tail);
             context.touch(Touched::Receipt { room, user });
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
 /// Checks that the caller may send a typing indicator to a room, which takes the same right as sending a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MayType {
+pub struct CheckTyping {
     pub room: String,
 }
 
@@ -156,7 +158,7 @@ pub struct Typist {
     pub members: u64,
 }
 
-impl Ask for MayType {
+impl TypedQuery for CheckTyping {
     type Answer = Typist;
 
     fn may_take_long(&self) -> bool {
@@ -167,9 +169,9 @@ impl Ask for MayType {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Typist, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Typist, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         blocks::check_direct(read, who, &found)?;
         let room = found.room;
         Ok(Typist {
@@ -188,8 +190,8 @@ pub struct ListMembers {
     pub limit: u32,
 }
 
-impl Ask for ListMembers {
-    type Answer = Listed<Member>;
+impl TypedQuery for ListMembers {
+    type Answer = ListPage<Member>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -200,28 +202,33 @@ impl Ask for ListMembers {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<Member>, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Member>, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let after = self
             .after
             .as_deref()
             .map(|user| at::Member { room, user }.encode(read.space));
         let member = |key: &[u8], value: &[u8]| {
-            let at::Member { user, .. } = Place::decode(key)?;
+            let at::Member { user, .. } = RowKey::decode(key)?;
             Ok(Some(MemberRow::from_bytes(value)?.entity(user.to_owned())))
         };
-        let members = list(read, Group::of::<at::Member>(room), after, self.limit, member, |last| {
-            last.user.clone()
-        })?;
+        let members = list(
+            read,
+            KeyGroup::of::<at::Member>(room),
+            after,
+            self.limit,
+            member,
+            |last| last.user.clone(),
+        )?;
         Ok(members)
     }
 }
 
 // ---- Helpers ----
 
-fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Done<Joined>, Stop> {
+fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Applied<Joined>, Stop> {
     let PutMember {
         room: room_name,
         user,
@@ -229,38 +236,38 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Done
     } = command;
     let room_name = room_name.as_str();
     let read = context.read();
-    let found = read.room_in_path(room_name)?;
+    let found = read.require_room(room_name)?;
     let room = found.room;
-    let Named { id, name: user, .. } = read.user_in_path(&user)?;
+    let ResolvedUser { id, name: user, .. } = read.require_user(&user)?;
     let now = read.member(room, id, &user)?;
     let now_role = now.map(|member| member.role);
     let wanted = role.or(now_role).unwrap_or(Role::Member);
     let is_invited = now.is_none() && read.row(at::Invitation { room, user: id })?.is_some();
-    let himself = context.who.id == id;
-    InRoom::of(&read, &context.who, room_name, &found)?.check_put(himself, now_role, wanted, is_invited)?;
-    let added = (now.is_none() && !himself).then(|| Named {
+    let is_self = context.caller.id == id;
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_set_role(is_self, now_role, wanted, is_invited)?;
+    let added = (now.is_none() && !is_self).then(|| ResolvedUser {
         id,
         name: user.clone(),
         role: UserRole::User,
     });
     if let Some(added) = &added {
-        blocks::check(&read, &context.who, added)?;
+        blocks::check(&read, &context.caller, added)?;
     }
     context.check_conditions(now.map(|member| member.rev))?;
     if let Some(added) = &added {
-        bans::check_other(context, room_name, &found, added)?;
+        bans::check_target(context, room_name, &found, added)?;
     }
 
     if let Some(now) = now
         && now.role == wanted
     {
-        return Ok(Done::new(Joined {
+        return Ok(Applied::new(Joined {
             member: now.entity(user),
             created: false,
         }));
     }
     if found.kind == RoomKind::Direct {
-        return Err(fixed(room_name).into());
+        return Err(fixed_members(room_name).into());
     }
     let mut tail = read.tail(room)?;
     if now_role == Some(Role::Owner) {
@@ -287,13 +294,13 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Done
                 },
                 &UserRoomRow { room },
             );
-            begin(context, id, wanted, &tail)
+            new_member_row(context, id, wanted, &tail)
         }
     };
     tail.rev = context.rev;
     context.put(at::Member { room, user: &user }, &member);
     context.put(at::RoomTail { room }, &tail);
-    context.tell_and_record(
+    context.emit_and_record(
         room,
         EventBody::Member {
             user: user.clone(),
@@ -304,16 +311,21 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Done
         context.touch(Touched::Joined { room, user: id });
     }
     if is_invited {
-        invitations::forget(context, (room, room_name), id)?;
+        invitations::delete(context, (room, room_name), id)?;
     }
-    Ok(Done::new(Joined {
+    Ok(Applied::new(Joined {
         member: member.entity(user),
         created: now.is_none(),
     }))
 }
 
 /// Returns the row of a new member, for whom all earlier messages count as read.
-pub(crate) fn begin<V: View>(context: &Context<'_, V>, user: UserId, role: Role, tail: &RoomTailRow) -> MemberRow {
+pub(crate) fn new_member_row<V: View>(
+    context: &Context<'_, V>,
+    user: UserId,
+    role: Role,
+    tail: &RoomTailRow,
+) -> MemberRow {
     MemberRow {
         user,
         role,
@@ -321,55 +333,55 @@ pub(crate) fn begin<V: View>(context: &Context<'_, V>, user: UserId, role: Role,
         joined_seq: tail.last_seq,
         rev: context.rev,
         muted: Since(false),
-        joined: context.since(context.rev),
+        joined_rev: context.since(context.rev),
         read: context.since(tail.last_seq),
         read_count: tail.count,
         delivered: Since(Seq(0)),
-        receipt: Since(Revision(0)),
+        receipt_rev: Since(Revision(0)),
     }
 }
 
-fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) -> Result<Done<Deleted>, Stop> {
+fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) -> Result<Applied<Deleted>, Stop> {
     let read = context.read();
-    let found = read.room_in_path(room_name)?;
+    let found = read.require_room(room_name)?;
     let room = found.room;
-    let Named { id, name, .. } = read.user_in_path(user)?;
+    let ResolvedUser { id, name, .. } = read.require_user(user)?;
     let user = name.as_str();
     let Some(member) = read.member(room, id, user)? else {
         let (user, room) = (user.to_owned(), room_name.to_owned());
         return Err(Refusal::NotInRoom { user, room }.into());
     };
-    InRoom::of(&read, &context.who, room_name, &found)?.check_remove(context.who.id == id, member.role)?;
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_remove(context.caller.id == id, member.role)?;
     context.check_conditions(Some(member.rev))?;
     if found.kind == RoomKind::Direct {
-        return Err(fixed(room_name).into());
+        return Err(fixed_members(room_name).into());
     }
-    end(context, room, room_name, user, false)?;
+    end_membership(context, room, room_name, user, false)?;
     context.delete(at::UserRoom {
         user: id,
         room: room_name,
     });
-    context.tell_and_record(
+    context.emit_and_record(
         room,
         EventBody::Member {
             user: user.to_owned(),
             role: None,
         },
     )?;
-    own::note(
+    own::record(
         context,
         id,
-        Own::Left {
+        PrivateEvent::Left {
             room: room_name.to_owned(),
         },
     )?;
     context.touch(Touched::Left { room, user: id });
-    Ok(Done::new(Deleted))
+    Ok(Applied::new(Deleted))
 }
 
 /// Ends a membership. The calling code must update the user's index of rooms and emit the event. Refuses to remove the
 /// last owner unless `may_be_last` is set.
-pub(crate) fn end<V: View>(
+pub(crate) fn end_membership<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     room_name: &str,
@@ -377,7 +389,7 @@ pub(crate) fn end<V: View>(
     may_be_last: bool,
 ) -> Result<(), Stop> {
     let read = context.read();
-    let member: MemberRow = read.must(at::Member { room, user })?;
+    let member: MemberRow = read.require(at::Member { room, user })?;
     let mut tail = read.tail(room)?;
     if member.role == Role::Owner {
         tail.owners -= 1;
@@ -390,15 +402,15 @@ pub(crate) fn end<V: View>(
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
     // The member's thread receipts and mentions end with the membership.
-    context.delete_if_any(&Group::of::<at::ThreadRead>((room, member.user)))?;
-    context.delete_if_any(&Group::of::<at::Mention>((room, member.user)))?;
-    context.delete_if_any(&Group::of::<at::ThreadMention>((room, member.user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, member.user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;
     Ok(())
 }
 
 /// Moves a membership to the user's new name and emits the event.
 pub(crate) fn rename<V: View>(context: &mut Context<'_, V>, room: RoomId, from: &str, to: &str) -> Result<(), Stop> {
-    let member: MemberRow = context.read().must(at::Member { room, user: from })?;
+    let member: MemberRow = context.read().require(at::Member { room, user: from })?;
     let member = MemberRow {
         rev: context.rev,
         ..member
@@ -406,7 +418,7 @@ pub(crate) fn rename<V: View>(context: &mut Context<'_, V>, room: RoomId, from: 
     context.delete(at::Member { room, user: from });
     context.put(at::Member { room, user: to }, &member);
     let (user, from, role) = (to.to_owned(), from.to_owned(), member.role);
-    context.tell_and_record(room, EventBody::Renamed { user, from, role })?;
+    context.emit_and_record(room, EventBody::Renamed { user, from, role })?;
     Ok(())
 }
 
@@ -415,6 +427,6 @@ fn last_owner(room: &str, user: &str) -> Refusal {
     Refusal::LastOwner { user, room }
 }
 
-fn fixed(room: &str) -> Refusal {
+fn fixed_members(room: &str) -> Refusal {
     Refusal::FixedMembers { room: room.to_owned() }
 }

@@ -3,11 +3,11 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Context, InRoom};
+use crate::apply::{Context, RoomAccess};
 use crate::ids::{RoomId, Seq, UserId};
 use crate::journal::Touched;
-use crate::keys::{Place, at};
-use crate::read::{Named, Reader};
+use crate::keys::{RowKey, at};
+use crate::read::{Reader, ResolvedUser};
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::rows::RoomNameRow;
@@ -21,7 +21,7 @@ pub const MENTIONS_MAX: usize = 50;
 pub const MENTIONS_COUNTED_MAX: usize = 100;
 
 /// The stored marker for a mention of the whole room. No name can contain this character.
-const EVERYBODY: &str = "/";
+const WHOLE_ROOM: &str = "/";
 
 /// The users that a message mentions.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
@@ -38,7 +38,7 @@ impl Mentions {
     pub fn of_text(text: Option<&str>) -> Self {
         match text {
             None => Mentions::Nobody,
-            Some(EVERYBODY) => Mentions::Room,
+            Some(WHOLE_ROOM) => Mentions::Room,
             Some(names) => Mentions::Users(names.split(' ').map(str::to_owned).collect()),
         }
     }
@@ -72,16 +72,16 @@ pub(crate) struct ThreadMentionRow {}
 
 /// The location of a message.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Site {
+pub(crate) struct MessageLocation {
     pub(crate) room: RoomId,
     pub(crate) thread: Option<Seq>,
     pub(crate) seq: Seq,
 }
 
-impl Site {
+impl MessageLocation {
     /// Returns the key of the mention in the index by thread. `None` if the message is not in a thread, mentions the
     /// whole room, or the cluster version has no such index.
-    fn in_thread(self, user: UserId, version: u32) -> Option<at::ThreadMention> {
+    fn thread_key(self, user: UserId, version: u32) -> Option<at::ThreadMention> {
         let Self { room, thread, seq } = self;
         let thread = thread.filter(|_| version >= THREAD_MENTIONS && user != UserId::ROOT)?;
         Some(at::ThreadMention {
@@ -94,46 +94,46 @@ impl Site {
 }
 
 /// The mentions of a message, resolved to users.
-pub(crate) struct Called {
+pub(crate) struct ResolvedMentions {
     /// The form that is stored in the message: see [`Mentions::of_text`].
     pub(crate) text: Option<String>,
     pub(crate) users: Vec<UserId>,
 }
 
 /// Refuses a mention of the whole room unless the caller is an owner or a moderator.
-pub(crate) fn check_caller<'m, V: View>(
+pub(crate) fn check_mention_room<'m, V: View>(
     context: &Context<'_, V>,
     room_name: &str,
     found: &RoomNameRow,
     mut mentions: impl Iterator<Item = &'m Mentions>,
 ) -> Result<(), Stop> {
     match mentions.any(|mentions| *mentions == Mentions::Room) {
-        true => InRoom::of(&context.read(), &context.who, room_name, found)?.check_call_everybody(),
+        true => RoomAccess::of(&context.read(), &context.caller, room_name, found)?.check_mention_room(),
         false => Ok(()),
     }
 }
 
 /// Resolves the mentions of a message to members of the room. An imported message keeps its original names, even those
 /// of non-members.
-pub(crate) fn find<V: View>(
+pub(crate) fn resolve<V: View>(
     context: &Context<'_, V>,
     room_name: &str,
     found: &RoomNameRow,
     mentions: Mentions,
     is_import: bool,
-) -> Result<Called, Stop> {
+) -> Result<ResolvedMentions, Stop> {
     let read = context.read();
     let users = match mentions {
         Mentions::Nobody => Vec::new(),
         Mentions::Room => {
-            return Ok(Called {
-                text: Some(EVERYBODY.to_owned()),
+            return Ok(ResolvedMentions {
+                text: Some(WHOLE_ROOM.to_owned()),
                 users: vec![UserId::ROOT],
             });
         }
         Mentions::Users(users) => users,
     };
-    let mut called: Vec<Named> = Vec::with_capacity(users.len());
+    let mut called: Vec<ResolvedUser> = Vec::with_capacity(users.len());
     let mut names: Vec<String> = Vec::with_capacity(users.len());
     for user in users {
         let named = read.user_named(&user)?;
@@ -143,7 +143,7 @@ pub(crate) fn find<V: View>(
         };
         if let Some(named) = &named
             && !is_import
-            && blocks::is_blocked(&read, context.who.id, named.id)?
+            && blocks::is_blocked(&read, context.caller.id, named.id)?
         {
             // This user has blocked the sender. Drop the mention without an error, which would reveal the block.
             continue;
@@ -158,24 +158,29 @@ pub(crate) fn find<V: View>(
             None if is_import => names.push(user),
             None => {
                 let room = room_name.to_owned();
-                return Err(Refusal::MentionOfStranger { user, room }.into());
+                return Err(Refusal::MentionOfNonMember { user, room }.into());
             }
         }
     }
     let users = called.into_iter().map(|named| named.id).collect();
-    Ok(Called {
+    Ok(ResolvedMentions {
         text: (!names.is_empty()).then(|| names.join(" ")),
         users,
     })
 }
 
 /// Writes a mention row for each mentioned user except the sender.
-pub(crate) fn put<V: View>(context: &mut Context<'_, V>, site: Site, sender: UserId, called: &Called) {
-    let Site { room, seq, .. } = site;
+pub(crate) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    sender: UserId,
+    called: &ResolvedMentions,
+) {
+    let MessageLocation { room, seq, .. } = site;
     for user in called.users.iter().copied() {
         if user == UserId::ROOT || user != sender {
             context.put(at::Mention { room, user, seq }, &MentionRow {});
-            if let Some(key) = site.in_thread(user, context.version) {
+            if let Some(key) = site.thread_key(user, context.version) {
                 context.put(key, &ThreadMentionRow {});
             }
         }
@@ -183,35 +188,48 @@ pub(crate) fn put<V: View>(context: &mut Context<'_, V>, site: Site, sender: Use
 }
 
 /// Like `put`, for an existing message. Also notes in the journal that the users' unread counts have changed.
-pub(crate) fn put_later<V: View>(context: &mut Context<'_, V>, site: Site, sender: UserId, called: &Called) {
+pub(crate) fn add_to_existing<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    sender: UserId,
+    called: &ResolvedMentions,
+) {
     put(context, site, sender, called);
     for user in &called.users {
-        tell(context, site, *user);
+        touch_unread(context, site, *user);
     }
 }
 
 /// Removes all mentions of a message, and notes in the journal that the users' unread counts have changed.
-pub(crate) fn take_back<V: View>(context: &mut Context<'_, V>, site: Site, kept: Option<&str>) -> Result<(), Fatal> {
-    let Site { room, seq, .. } = site;
-    for user in called(&context.read(), kept)? {
+pub(crate) fn remove_all<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    kept: Option<&str>,
+) -> Result<(), Fatal> {
+    let MessageLocation { room, seq, .. } = site;
+    for user in mentioned_users(&context.read(), kept)? {
         if context.read().row(at::Mention { room, user, seq })?.is_some() {
             delete(context, site, user);
-            tell(context, site, user);
+            touch_unread(context, site, user);
         }
     }
     Ok(())
 }
 
 /// Deletes the rows of one mention.
-pub(crate) fn delete<V: View>(context: &mut Context<'_, V>, site: Site, user: UserId) {
-    let Site { room, seq, .. } = site;
+pub(crate) fn delete<V: View>(context: &mut Context<'_, V>, site: MessageLocation, user: UserId) {
+    let MessageLocation { room, seq, .. } = site;
     context.delete(at::Mention { room, user, seq });
-    if let Some(key) = site.in_thread(user, context.version) {
+    if let Some(key) = site.thread_key(user, context.version) {
         context.delete(key);
     }
 }
 
-fn tell<V: View>(context: &mut Context<'_, V>, Site { room, seq, .. }: Site, user: UserId) {
+fn touch_unread<V: View>(
+    context: &mut Context<'_, V>,
+    MessageLocation { room, seq, .. }: MessageLocation,
+    user: UserId,
+) {
     context.touch(match user {
         UserId::ROOT => Touched::Unread { room, seq },
         user => Touched::Receipt { room, user },
@@ -219,7 +237,10 @@ fn tell<V: View>(context: &mut Context<'_, V>, Site { room, seq, .. }: Site, use
 }
 
 /// Resolves the stored mentions of a message to user ids. Names that belong to no user are skipped.
-pub(crate) fn called<V: View + ?Sized>(read: &Reader<'_, V>, kept: Option<&str>) -> Result<Vec<UserId>, Fatal> {
+pub(crate) fn mentioned_users<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    kept: Option<&str>,
+) -> Result<Vec<UserId>, Fatal> {
     match Mentions::of_text(kept) {
         Mentions::Nobody => Ok(Vec::new()),
         Mentions::Room => Ok(vec![UserId::ROOT]),

@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Done, Replay, Rules, SendAnswer, Sent, SentBatch, Traits};
+use crate::apply::{
+    Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, Sent, SentBatch,
+};
 use crate::codec::Since;
 use crate::event::EventBody;
 use crate::files::{self, FileId};
@@ -16,25 +18,25 @@ use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::journal::Touched;
 use crate::keys::at;
 use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
-use crate::mentions::{Mentions, Site};
-use crate::read::{Named, Who};
-use crate::refusal::{Refusal, RootsOnly};
+use crate::mentions::{Mentions, MessageLocation};
+use crate::read::{AuthenticatedCaller, ResolvedUser};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::{ClientIdRow, Decided, MessageHead, MessageRevisionRow, MessageRow, RoomNameRow, RoomTailRow};
+use crate::rows::{ClientIdRow, MessageHead, MessageRevisionRow, MessageRow, RoomNameRow, RoomTailRow, StoredResult};
 use crate::version::{RECEIPTS, VERSION_FIRST};
 use crate::view::View;
 use crate::{blocks, fields, mentions, names, push, receipts, threads};
 
 const KIND_DEFAULT: &str = "text";
 /// The kind of system notices, such as a join or a new title. They never count as unread.
-pub(crate) const KIND_UNCOUNTED: &str = "system";
+pub(crate) const KIND_SYSTEM: &str = "system";
 
 /// Sends one message, or a batch atomically. A batch is one change and takes one revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SendMessages {
     pub room: String,
     pub messages: Vec<NewMessage>,
-    /// Answer with [`SendAnswer::Batch`] even for one message.
+    /// Answer with [`SendResponse::Batch`] even for one message.
     pub batch: bool,
 }
 
@@ -88,7 +90,7 @@ impl SendMessages {
 }
 
 impl Rules for SendMessages {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: false,
         frees_space: false,
@@ -114,32 +116,32 @@ impl Rules for SendMessages {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<SendAnswer>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SendResponse>, Stop> {
         send(context, self)
     }
 }
 
-impl Again for SendMessages {
-    fn keep(answer: &SendAnswer, _now_ms: u64) -> Decided {
+impl Idempotent for SendMessages {
+    fn to_record(answer: &SendResponse, _now_ms: u64) -> StoredResult {
         match answer {
-            SendAnswer::One(sent) => Decided::Sent {
+            SendResponse::One(sent) => StoredResult::Sent {
                 seq: sent.seq,
                 rev: sent.rev,
                 sent_at_ms: sent.sent_at_ms,
             },
-            SendAnswer::Batch(sent) => Decided::SentBatch {
+            SendResponse::Batch(sent) => StoredResult::SentBatch {
                 runs: runs(&sent.seqs),
                 rev: sent.rev,
             },
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<SendAnswer, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<SendResponse, Stop> {
         let room = self.room.clone();
         match kept {
-            Decided::Sent { seq, rev, sent_at_ms } => {
+            StoredResult::Sent { seq, rev, sent_at_ms } => {
                 let named = self.messages.first().and_then(|message| message.sender.as_ref());
-                Ok(SendAnswer::One(Sent {
+                Ok(SendResponse::One(Sent {
                     room,
                     seq,
                     rev,
@@ -147,12 +149,12 @@ impl Again for SendMessages {
                     sender: named.unwrap_or(&now.who.name).clone(),
                 }))
             }
-            Decided::SentBatch { runs, rev } => {
+            StoredResult::SentBatch { runs, rev } => {
                 let runs = runs.iter();
                 let seqs = runs
                     .flat_map(|(first, count)| (first.0..first.0 + count).map(Seq))
                     .collect();
-                Ok(SendAnswer::Batch(SentBatch { room, seqs, rev }))
+                Ok(SendResponse::Batch(SentBatch { room, seqs, rev }))
             }
             _ => Err(Refusal::KeyUsed.into()),
         }
@@ -173,7 +175,7 @@ fn runs(seqs: &[Seq]) -> Vec<(Seq, u64)> {
 
 // ---- Helpers ----
 
-fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<Done<SendAnswer>, Stop> {
+fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<Applied<SendResponse>, Stop> {
     let SendMessages {
         room: room_name,
         messages,
@@ -187,17 +189,17 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
-    let found = read.room_in_path(&room_name)?;
-    read.check_inside(&context.who, &room_name, &found)?;
-    blocks::check_direct(&read, &context.who, &found)?;
+    let found = read.require_room(&room_name)?;
+    read.check_room_access(&context.caller, &room_name, &found)?;
+    blocks::check_direct(&read, &context.caller, &found)?;
     let imports = messages
         .iter()
         .any(|message| message.sender.is_some() || message.sent_at_ms.is_some());
-    if imports && !context.who.is_admin() {
-        return Err(RootsOnly::SendForOthers.into());
+    if imports && !context.caller.is_admin() {
+        return Err(PrivilegedAction::SendForOthers.into());
     }
     let mentions = messages.iter().map(|message| &message.mentions.0);
-    mentions::check_caller(context, &room_name, &found, mentions)?;
+    mentions::check_mention_room(context, &room_name, &found, mentions)?;
     let room = found.room;
     let before = read.tail(room)?;
     context.check_conditions(Some(before.rev))?;
@@ -208,7 +210,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     let mut recounted: BTreeSet<UserId> = BTreeSet::new();
     let mut forwarded = 0;
     for message in messages {
-        sent.push(one(
+        sent.push(send_one(
             context,
             (&room_name, &found),
             &mut tail,
@@ -218,7 +220,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         )?);
     }
     if !recounted.is_empty() {
-        tail.told = Since(context.rev);
+        tail.feed_rev = Since(context.rev);
     }
     for user in recounted {
         context.touch(Touched::Receipt { room, user });
@@ -229,7 +231,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         tail.rev = context.rev;
         context.put(at::RoomTail { room }, &tail);
         let first = Seq(before.last_seq.0 + 1);
-        context.tell(
+        context.emit(
             room,
             EventBody::Messages {
                 first,
@@ -243,19 +245,19 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         .max()
         .expect("a checked command has at least one message");
     let answer = if batch {
-        SendAnswer::Batch(SentBatch {
+        SendResponse::Batch(SentBatch {
             room: room_name,
             seqs: sent.iter().map(|sent| sent.seq).collect(),
             rev,
         })
     } else {
-        let Stored {
+        let StoredMessage {
             seq,
             rev,
             sent_at_ms,
             sender,
         } = sent.swap_remove(0);
-        SendAnswer::One(Sent {
+        SendResponse::One(Sent {
             room: room_name,
             seq,
             rev,
@@ -263,28 +265,28 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
             sender,
         })
     };
-    Ok(Done { answer, replayed })
+    Ok(Applied { answer, replayed })
 }
 
 /// A stored message: either a new one, or an earlier one with the same client id.
-struct Stored {
+struct StoredMessage {
     seq: Seq,
     rev: Revision,
     sent_at_ms: u64,
     sender: String,
 }
 
-fn one<V: View>(
+fn send_one<V: View>(
     context: &mut Context<'_, V>,
     (room_name, found): (&str, &RoomNameRow),
     tail: &mut RoomTailRow,
     message: NewMessage,
     recounted: &mut BTreeSet<UserId>,
     forwarded: &mut u64,
-) -> Result<Stored, Stop> {
+) -> Result<StoredMessage, Stop> {
     let room = found.room;
     let (sender, present_name) = match message.sender {
-        None => (context.who.clone(), None),
+        None => (context.caller.clone(), None),
         Some(name) => sender_named(context, name)?,
     };
     if let Some(client_id) = &message.client_id {
@@ -293,10 +295,10 @@ fn one<V: View>(
             sender: sender.id,
             client_id,
         };
-        if let Some(ClientIdRow { seq }) = context.read_once(key)?
+        if let Some(ClientIdRow { seq }) = context.read_uncached(key)?
             && seq >= tail.first_seq
         {
-            return sent_before(context, room, seq, client_id, &message.text, &message.files.0);
+            return find_duplicate(context, room, seq, client_id, &message.text, &message.files.0);
         }
     }
     if let Some(reply_to) = message.reply_to
@@ -312,9 +314,9 @@ fn one<V: View>(
     let counts = context.version >= RECEIPTS
         && message.sent_at_ms.is_none()
         && message.thread.0.is_none()
-        && kind != KIND_UNCOUNTED;
-    if tail.uncounted.0.is_none() {
-        tail.uncounted = context.since(Some(tail.last_seq));
+        && kind != KIND_SYSTEM;
+    if tail.uncounted_through.0.is_none() {
+        tail.uncounted_through = context.since(Some(tail.last_seq));
     }
     tail.count.0 += u64::from(counts);
     let seq = Seq(tail.last_seq.0 + 1);
@@ -331,7 +333,7 @@ fn one<V: View>(
             &ClientIdRow { seq },
         );
     }
-    let called = mentions::find(
+    let called = mentions::resolve(
         context,
         room_name,
         found,
@@ -341,15 +343,15 @@ fn one<V: View>(
     let is_import = message.sent_at_ms.is_some();
     if counts || (message.thread.0.is_some() && !is_import) {
         let thread = message.thread.0;
-        mentions::put(context, Site { room, thread, seq }, sender.id, &called);
+        mentions::put(context, MessageLocation { room, thread, seq }, sender.id, &called);
     } else if message.thread.0.is_some() {
         // An imported reply adds no unread mentions. Clients cannot see that from the message, so send them the counts.
         recounted.extend(&called.users);
-        push::note_imported_answer(context, room, seq)?;
+        push::mark_imported_reply(context, room, seq)?;
     }
     let name = present_name.as_ref().unwrap_or(&sender.name);
     if let Some(thread) = message.thread.0 {
-        if threads::answer(context, (room, tail), thread, seq, (sender.id, name))? {
+        if threads::add_reply(context, (room, tail), thread, seq, (sender.id, name))? {
             recounted.insert(sender.id);
         }
     } else if counts {
@@ -374,10 +376,10 @@ fn one<V: View>(
         thread: message.thread,
         mentions: Since(called.text),
         count: tail.count,
-        files: Since(files::name_in(context, room, &message.files.0, forwarded)?),
+        files: Since(files::add_references(context, room, &message.files.0, forwarded)?),
     };
     context.put(at::Message { room, seq }, &row);
-    Ok(Stored {
+    Ok(StoredMessage {
         seq,
         rev: context.rev,
         sent_at_ms,
@@ -386,18 +388,18 @@ fn one<V: View>(
 }
 
 /// Returns the earlier message with this client id. Refuses the send if its text or files differ.
-fn sent_before<V: View>(
+fn find_duplicate<V: View>(
     context: &Context<'_, V>,
     room: RoomId,
     seq: Seq,
     client_id: &str,
     text: &str,
     files: &[FileId],
-) -> Result<Stored, Stop> {
+) -> Result<StoredMessage, Stop> {
     let row: MessageRow = context
-        .read_once(at::Message { room, seq })?
+        .read_uncached(at::Message { room, seq })?
         .ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
-    if first_text(context, room, seq, &row)?.is_some_and(|first| first != text) {
+    if original_text(context, room, seq, &row)?.is_some_and(|first| first != text) {
         let client_id = client_id.to_owned();
         return Err(Refusal::ClientIdUsed { client_id, seq }.into());
     }
@@ -405,7 +407,7 @@ fn sent_before<V: View>(
         let client_id = client_id.to_owned();
         return Err(Refusal::ClientIdOfOtherFiles { client_id, seq }.into());
     }
-    Ok(Stored {
+    Ok(StoredMessage {
         seq,
         rev: row.head.created_rev,
         sent_at_ms: row.sent_at_ms,
@@ -415,7 +417,7 @@ fn sent_before<V: View>(
 
 /// Returns the original text of a message. `None` after a redaction: the text is unknown, so any retry counts as a
 /// match.
-fn first_text<V: View>(
+fn original_text<V: View>(
     context: &Context<'_, V>,
     room: RoomId,
     seq: Seq,
@@ -426,19 +428,22 @@ fn first_text<V: View>(
     }
     let rev = row.head.created_rev;
     let first: MessageRevisionRow = context
-        .read_once(at::MessageRevision { room, seq, rev })?
+        .read_uncached(at::MessageRevision { room, seq, rev })?
         .ok_or_else(|| Fatal::Corrupt(format!("the first text of message {seq} of room {room} is missing")))?;
     Ok(Some(first.text))
 }
 
 /// Resolves the sender of an import. Returns the sender under the given name, which may be a former one, and the user's
 /// current name.
-fn sender_named<V: View>(context: &Context<'_, V>, name: String) -> Result<(Who, Option<String>), Stop> {
+fn sender_named<V: View>(
+    context: &Context<'_, V>,
+    name: String,
+) -> Result<(AuthenticatedCaller, Option<String>), Stop> {
     if name == names::ROOT {
-        return Ok((Who::new(UserId::ROOT, name), None));
+        return Ok((AuthenticatedCaller::new(UserId::ROOT, name), None));
     }
     match context.read().user_named(&name)? {
-        Some(Named { id, name: now, .. }) => Ok((Who::new(id, name), Some(now))),
+        Some(ResolvedUser { id, name: now, .. }) => Ok((AuthenticatedCaller::new(id, name), Some(now))),
         None => Err(Refusal::UnknownSender { user: name }.into()),
     }
 }

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_the_contract_are_names() {
+    fn valid_names_are_accepted() {
         for name in [
             "张三",
             "[Nick]|away",
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_name_is_a_bad_request() {
+    fn an_invalid_name_is_a_bad_request() {
         let long = "x".repeat(129);
         // The last two: white space beyond ASCII, and "é" written as two code points.
         for name in [

@@ -14,22 +14,22 @@
 use crate::apply::dedup;
 use crate::consumers;
 use crate::ids::{Epoch, Revision, RoomId, SpaceId, UserId};
-use crate::keys::{Expiring, Group, Place, at};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::read::Reader;
 use crate::records::RecordTimerRow;
 use crate::refusal::Refusal;
 use crate::rejection::Fatal;
-use crate::rows::{Decided, ExpiryRow, JournalStartRow, LockRow, Row, SystemRow, TimersRow, WaiterRow};
+use crate::rows::{ExpiryRow, JournalStartRow, LockRow, Row, StoredResult, SystemRow, TimersRow, WaiterRow};
 use crate::version::JOURNAL;
 use crate::view::{Change, Overlay, View, successor};
 
 /// Lock waiters and records with a ttl are processed in batches of this size, so that memory stays bounded.
-const ROWS_AT_ONCE: usize = 1000;
+const BATCH_ROWS: usize = 1000;
 
 /// Produces the changes for a new epoch, batch by batch. After an interruption, a new instance can continue from the
 /// partly changed state.
 #[derive(Debug)]
-pub struct NewLife {
+pub struct NewEpoch {
     space: SpaceId,
     begins_us: u64,
     /// The key at which the next batch of records with a ttl begins. `None` until the old expiry queue is deleted.
@@ -37,7 +37,7 @@ pub struct NewLife {
     is_done: bool,
 }
 
-impl NewLife {
+impl NewEpoch {
     /// Prepares an epoch that begins at this time, in microseconds since 1970.
     pub fn at(begins_us: u64) -> Self {
         Self {
@@ -54,7 +54,7 @@ impl NewLife {
             return Ok(None);
         }
         let mut state = Overlay::new(view);
-        if !self.refuse_waiters(&mut state)? && !self.queue_records(&mut state)? {
+        if !self.refuse_waiters(&mut state)? && !self.rebuild_expiry_queue(&mut state)? {
             self.begin(&mut state)?;
             self.is_done = true;
         }
@@ -64,17 +64,17 @@ impl NewLife {
     /// Removes a batch of lock waiters and records their requests as refused. Returns false if there were none left.
     fn refuse_waiters(&self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
-        let range = Group::all::<at::Waiter>().range(space);
-        let waiters = state.scan(&range.start, &range.end, false, ROWS_AT_ONCE)?;
+        let range = KeyGroup::all::<at::Waiter>().range(space);
+        let waiters = state.scan(&range.start, &range.end, false, BATCH_ROWS)?;
         let version = Reader { view: &*state, space }.version()?;
         for (place, value) in &waiters {
-            let at::Waiter { lock, since } = Place::decode(place)?;
+            let at::Waiter { lock, since } = RowKey::decode(place)?;
             let waiter = WaiterRow::from_bytes(value)?;
             if let Some(key) = &waiter.key {
-                let row: LockRow = Reader { view: &*state, space }.must(at::Lock { lock })?;
-                let waiting = Decided::LockWaiting { lock, since };
-                let refused = Decided::refused(Refusal::LockHeld { lock: row.name }, version);
-                dedup::decide_later(state, space, waiter.caller, key, &waiting, refused)?;
+                let row: LockRow = Reader { view: &*state, space }.require(at::Lock { lock })?;
+                let waiting = StoredResult::LockWaiting { lock, since };
+                let refused = StoredResult::refused(Refusal::LockHeld { lock: row.name }, version);
+                dedup::finalize_result(state, space, waiter.caller, key, &waiting, refused)?;
             }
             state.delete(place.clone());
         }
@@ -82,15 +82,15 @@ impl NewLife {
     }
 
     /// Rebuilds the expiry queue with only the records, one batch per call. Returns false when the queue is complete.
-    fn queue_records(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
+    fn rebuild_expiry_queue(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
-        let range = Group::all::<at::RecordTimer>().range(space);
+        let range = KeyGroup::all::<at::RecordTimer>().range(space);
         if self.records_from.is_none() {
-            let old = Group::all::<at::Expiry>().range(space);
+            let old = KeyGroup::all::<at::Expiry>().range(space);
             state.delete_range(old.start, old.end);
         }
         let from = self.records_from.get_or_insert(range.start);
-        let timers = state.scan(from, &range.end, false, ROWS_AT_ONCE)?;
+        let timers = state.scan(from, &range.end, false, BATCH_ROWS)?;
         for (place, value) in &timers {
             let what = Expiring::Record(at::RecordTimer::decode(place)?.rev);
             let at_ms = RecordTimerRow::from_bytes(value)?.expires_ms;
@@ -105,36 +105,36 @@ impl NewLife {
         let read = Reader { view: &*state, space };
         let (old, version) = (read.system()?, read.version()?);
         let gone = [
-            Group::all::<at::Session>(),
-            Group::all::<at::UserSession>(),
-            Group::all::<at::PasswordToken>(),
-            Group::all::<at::Devices>(),
-            Group::all::<at::Eager>(),
-            Group::all::<at::Notifier>(),
-            Group::all::<at::Lock>(),
-            Group::all::<at::LockName>(),
-            Group::all::<at::HomeWaiter>(),
-            Group::all::<at::Sharer>(),
-            Group::all::<at::SharerSince>(),
-            Group::all::<at::Elections>(),
-            Group::all::<at::Election>(),
-            Group::all::<at::Candidate>(),
-            Group::all::<at::Services>(),
-            Group::all::<at::Service>(),
-            Group::all::<at::Instance>(),
-            Group::all::<at::InstanceTimer>(),
+            KeyGroup::all::<at::Session>(),
+            KeyGroup::all::<at::UserSession>(),
+            KeyGroup::all::<at::PasswordToken>(),
+            KeyGroup::all::<at::Devices>(),
+            KeyGroup::all::<at::Eager>(),
+            KeyGroup::all::<at::Notifier>(),
+            KeyGroup::all::<at::Lock>(),
+            KeyGroup::all::<at::LockName>(),
+            KeyGroup::all::<at::HomeWaiter>(),
+            KeyGroup::all::<at::Sharer>(),
+            KeyGroup::all::<at::SharerSince>(),
+            KeyGroup::all::<at::Elections>(),
+            KeyGroup::all::<at::Election>(),
+            KeyGroup::all::<at::Candidate>(),
+            KeyGroup::all::<at::Services>(),
+            KeyGroup::all::<at::Service>(),
+            KeyGroup::all::<at::Instance>(),
+            KeyGroup::all::<at::InstanceTimer>(),
             // These are read by position, and positions from the old epoch are refused.
-            Group::all::<at::Journal>(),
-            Group::all::<at::KindBlock>(),
-            Group::all::<at::Audit>(),
-            Group::all::<at::Own>(),
-            Group::all::<at::Named>(),
+            KeyGroup::all::<at::Journal>(),
+            KeyGroup::all::<at::KindBlock>(),
+            KeyGroup::all::<at::Audit>(),
+            KeyGroup::all::<at::Own>(),
+            KeyGroup::all::<at::Named>(),
         ];
         for group in gone {
             let range = group.range(space);
             state.delete_range(range.start, range.end);
         }
-        let queue = Group::all::<at::Expiry>().range(space);
+        let queue = KeyGroup::all::<at::Expiry>().range(space);
         match state.scan(&queue.start, &queue.end, false, 1)?.pop() {
             Some((first, _)) => {
                 let timers = TimersRow {
@@ -147,7 +147,7 @@ impl NewLife {
         }
         // Nodes that write an audit log will register again.
         state.delete(at::Auditors {}.encode(space));
-        consumers::begin_new_life(state, space)?;
+        consumers::begin_new_epoch(state, space)?;
 
         // Never decrease the epoch, the revision or the ids, even if the clock is wrong.
         let seconds = u32::try_from(self.begins_us / 1_000_000).unwrap_or(u32::MAX);

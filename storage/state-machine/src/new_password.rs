@@ -3,15 +3,15 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Context, Deleted, Done, Rules, SessionCreated, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated};
 use crate::ids::{TokenHash, UserId};
 use crate::journal::Touched;
 use crate::keys::at;
-use crate::query::{Ask, State};
-use crate::read::{Named, Reader};
-use crate::refusal::{Refusal, RootsOnly};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{Reader, ResolvedUser};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::sessions::{self, Spared};
+use crate::sessions::{self, KeepSession};
 use crate::version::PASSWORD_TOKENS;
 use crate::view::View;
 use crate::{fields, names};
@@ -34,7 +34,7 @@ pub struct AllowPassword {
 }
 
 impl Rules for AllowPassword {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: PASSWORD_TOKENS,
         long: false,
         frees_space: false,
@@ -45,10 +45,10 @@ impl Rules for AllowPassword {
         fields::session_ttl_ms(self.ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<SessionCreated>, Stop> {
-        let Named { id: user, name, .. } = context.read().user_in_path(&self.user)?;
-        if !context.who.is_admin() {
-            return Err(RootsOnly::AllowPassword.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        let ResolvedUser { id: user, name, .. } = context.read().require_user(&self.user)?;
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::AllowPassword.into());
         }
         context.check_conditions(Some(context.read().user(user)?.rev))?;
         let row = PasswordTokenRow {
@@ -57,7 +57,7 @@ impl Rules for AllowPassword {
         };
         context.put(at::PasswordToken { user }, &row);
         context.touch(Touched::User { user });
-        Ok(Done::new(SessionCreated {
+        Ok(Applied::new(SessionCreated {
             user: name,
             expires_at_ms: context.wall_ms.saturating_add(self.ttl_ms),
         }))
@@ -74,7 +74,7 @@ pub struct SetPassword {
 }
 
 impl Rules for SetPassword {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: PASSWORD_TOKENS,
         long: false,
         frees_space: false,
@@ -85,11 +85,11 @@ impl Rules for SetPassword {
         fields::password_hash(&self.password_hash)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::SignIn.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::SignIn.into());
         }
-        let found = holder(&context.read(), &self.user, self.token, context.now_ms())?;
+        let found = token_owner(&context.read(), &self.user, self.token, context.now_ms())?;
         let user = found.ok_or(Refusal::WrongPasswordToken)?;
         context.check_conditions(None)?;
         let mut row = context.read().user(user)?;
@@ -97,14 +97,14 @@ impl Rules for SetPassword {
         row.rev = context.rev;
         context.put(at::User { user }, &row);
         context.touch(Touched::User { user });
-        forget(context, user)?;
-        sessions::end_all(context, user, Spared::None)?;
-        Ok(Done::new(Deleted))
+        delete_token(context, user)?;
+        sessions::end_all(context, user, KeepSession::None)?;
+        Ok(Applied::new(Deleted))
     }
 }
 
 /// Deletes the user's password reset token, if there is one.
-pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+pub(crate) fn delete_token<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let place = at::PasswordToken { user };
     if context.read().row(place)?.is_some() {
         context.delete(place);
@@ -116,12 +116,12 @@ pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, user: UserId) -> Res
 /// Checks whether [`SetPassword`] would succeed. A node asks this before it computes the expensive password hash. Root
 /// only.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MaySetPassword {
+pub struct CheckPasswordToken {
     pub user: String,
     pub token: TokenHash,
 }
 
-impl Ask for MaySetPassword {
+impl TypedQuery for CheckPasswordToken {
     type Answer = bool;
 
     fn may_take_long(&self) -> bool {
@@ -132,23 +132,23 @@ impl Ask for MaySetPassword {
         names::check("user", &self.user)
     }
 
-    fn answer(&mut self, State { read, who, system }: &State<'_>) -> Result<bool, Stop> {
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<bool, Stop> {
         if !who.is_root() {
-            return Err(RootsOnly::ReadCredentials.into());
+            return Err(PrivilegedAction::ReadCredentials.into());
         }
-        Ok(holder(read, &self.user, self.token, system.elapsed_ms)?.is_some())
+        Ok(token_owner(read, &self.user, self.token, system.elapsed_ms)?.is_some())
     }
 }
 
 /// Returns the user's id if the reset token is valid. An unknown user gives the same result as a wrong token, so that
 /// callers cannot find out which users exist.
-fn holder<V: View + ?Sized>(
+fn token_owner<V: View + ?Sized>(
     read: &Reader<'_, V>,
     name: &str,
     token: TokenHash,
     now_ms: u64,
 ) -> Result<Option<UserId>, Fatal> {
-    let Some(Named { id: user, .. }) = read.user_named(name)? else {
+    let Some(ResolvedUser { id: user, .. }) = read.user_named(name)? else {
         return Ok(None);
     };
     let row = read.row(at::PasswordToken { user })?;

@@ -2,34 +2,34 @@
 //! contents of the queried state, so a late event never overwrites newer data in a client.
 //!
 //! A node runs one query for all of its connected readers ([`FollowJournal`]). A reader that is behind catches up with
-//! its own queries. It reads the journal, which lists the changes of all users ([`GetNews`]), or, if that is too long,
-//! only those of its rooms that have changed ([`GetNewsOfRooms`]). Both lead to the same result.
+//! its own queries. It reads the journal, which lists the changes of all users ([`GetFeed`]), or, if that is too long,
+//! only those of its rooms that have changed ([`GetFeedByRooms`]). Both lead to the same result.
 
 mod by_rooms;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub use self::by_rooms::GetNewsOfRooms;
+pub use self::by_rooms::GetFeedByRooms;
 use crate::entity::{Message, User};
 use crate::ids::{Position, Revision, RoomId, Seq, UserId};
 use crate::journal::{self, Touched};
-use crate::keys::{Group, at};
+use crate::keys::{KeyGroup, at};
 use crate::overview::{Summary, check_has_feed, summary};
-use crate::own::{self, Own};
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
-use crate::receipts::{MemberReading, Reading, TOLD_MEMBERS_MAX, Unread, unread};
-use crate::refusal::{Refusal, RootsOnly};
+use crate::own::{self, PrivateEvent};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
+use crate::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{MemberRow, RoomTailRow, Row, SystemRow, UserRoomRow};
-use crate::stream::{RoomChangeBody, told_at};
+use crate::stream::{RoomChangeBody, feed_event_at};
 use crate::view::View;
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 4096;
 /// A page ends with the event that reaches this count or `BYTES_MAX`.
-const NEWS_MAX: usize = 256;
+const EVENTS_MAX: usize = 256;
 const BYTES_MAX: usize = 256 << 10;
 
 /// The users for whom a query builds feed events.
@@ -43,22 +43,22 @@ pub trait Audience: Sync {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct News {
+pub struct FeedEvent {
     /// The position from which a client resumes after this event.
     pub position: Position,
-    pub to: To,
-    pub body: NewsBody,
+    pub to: Recipients,
+    pub body: FeedEventBody,
 }
 
 /// The recipients of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum To {
+pub enum Recipients {
     Members(RoomId),
     User(UserId),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NewsBody {
+pub enum FeedEventBody {
     /// An event of a room, the same as in the room's own stream.
     Room {
         room: String,
@@ -72,7 +72,7 @@ pub enum NewsBody {
     /// A member's delivery or read receipt has advanced.
     Receipt {
         room: String,
-        reading: MemberReading,
+        reading: MemberReceipts,
     },
     /// The user's unread counts in a room.
     Unread {
@@ -83,15 +83,15 @@ pub enum NewsBody {
     Profile(Arc<User>),
     /// Any profile may have changed, because the reader was away for too long to list them.
     AllProfiles,
-    Own(Own),
+    Own(PrivateEvent),
 }
 
 /// One item of a journal change, with the feed events that it produces.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Step {
+pub struct JournalStep {
     pub rev: Revision,
     pub touched: Touched,
-    pub news: Vec<News>,
+    pub news: Vec<FeedEvent>,
 }
 
 /// Reads the feed events after a position for all of a node's readers. The answer is `None` if the journal does not
@@ -102,8 +102,8 @@ pub struct FollowJournal<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Steps {
-    pub steps: Vec<Step>,
+pub struct JournalSteps {
+    pub steps: Vec<JournalStep>,
     /// The users who leave a room in these steps, or in the later changes that this query has read. Events carry a
     /// room's current contents, which may be newer than the user's departure.
     pub leaving: Vec<(RoomId, UserId)>,
@@ -112,8 +112,8 @@ pub struct Steps {
     pub more: bool,
 }
 
-impl Ask for FollowJournal<'_> {
-    type Answer = Option<Steps>;
+impl TypedQuery for FollowJournal<'_> {
+    type Answer = Option<JournalSteps>;
 
     /// A node follows the journal closely, so it rarely reads more than the latest changes.
     fn may_take_long(&self) -> bool {
@@ -124,15 +124,15 @@ impl Ask for FollowJournal<'_> {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, system }: &State<'_>) -> Result<Option<Steps>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Option<JournalSteps>, Stop> {
         if !who.is_root() {
-            return Err(RootsOnly::KeepPlace.into());
+            return Err(PrivilegedAction::KeepPlace.into());
         }
         // Batches are never split in events that a node shares among all of its readers.
-        let page = Page {
+        let page = ReadRange {
             after: self.after,
             through: system.revision,
-            may_cut: false,
+            may_split_batch: false,
         };
         Ok(steps(read, system, page, self.audience)?)
     }
@@ -140,7 +140,7 @@ impl Ask for FollowJournal<'_> {
 
 /// Reads the caller's feed after a position, from the journal. `rooms` holds the sorted ids of the caller's rooms.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GetNews<'a> {
+pub struct GetFeed<'a> {
     /// The user that `rooms` belongs to. It is compared with the caller, because another user may have taken the name
     /// since.
     pub user: UserId,
@@ -151,18 +151,18 @@ pub struct GetNews<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewsPage {
-    pub news: Vec<News>,
+pub struct FeedPage {
+    pub news: Vec<FeedEvent>,
     pub next: Position,
     pub more: bool,
 }
 
-struct Himself<'a> {
+struct SingleUser<'a> {
     user: UserId,
     rooms: &'a [RoomId],
 }
 
-impl Audience for Himself<'_> {
+impl Audience for SingleUser<'_> {
     fn has_room(&self, room: RoomId) -> bool {
         self.rooms.binary_search(&room).is_ok()
     }
@@ -176,8 +176,8 @@ impl Audience for Himself<'_> {
     }
 }
 
-impl Ask for GetNews<'_> {
-    type Answer = NewsPage;
+impl TypedQuery for GetFeed<'_> {
+    type Answer = FeedPage;
 
     fn may_take_long(&self) -> bool {
         self.through.0.saturating_sub(self.after.revision.0) > 100
@@ -187,25 +187,25 @@ impl Ask for GetNews<'_> {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, system }: &State<'_>) -> Result<NewsPage, Stop> {
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<FeedPage, Stop> {
         let Self { after, through, .. } = *self;
         if let Some(nothing) = check(read, system, who, self.user, after)? {
             return Ok(nothing);
         }
-        let himself = Himself {
+        let single_user = SingleUser {
             user: who.id,
             rooms: self.rooms,
         };
-        let page = Page {
+        let page = ReadRange {
             after,
             through,
-            may_cut: true,
+            may_split_batch: true,
         };
-        let found = steps(read, system, page, &himself)?;
-        let Steps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
-        let mut news: Vec<News> = steps.into_iter().flat_map(|step| step.news).collect();
-        keep_from_joining(read, who, &mut news)?;
-        Ok(NewsPage { news, next, more })
+        let found = steps(read, system, page, &single_user)?;
+        let JournalSteps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
+        let mut news: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
+        drop_before_join(read, who, &mut news)?;
+        Ok(FeedPage { news, next, more })
     }
 }
 
@@ -214,10 +214,10 @@ impl Ask for GetNews<'_> {
 fn check<V: View + ?Sized>(
     read: &Reader<'_, V>,
     system: &SystemRow,
-    who: &Who,
+    who: &AuthenticatedCaller,
     user: UserId,
     after: Position,
-) -> Result<Option<NewsPage>, Stop> {
+) -> Result<Option<FeedPage>, Stop> {
     check_has_feed(read, who)?;
     if who.id != user {
         return Err(Refusal::NoSession.into());
@@ -225,7 +225,7 @@ fn check<V: View + ?Sized>(
     if (after.epoch, after.space) != (system.epoch, read.space) {
         return Err(Refusal::OtherEpoch { position: after }.into());
     }
-    Ok((after.revision > system.revision).then_some(NewsPage {
+    Ok((after.revision > system.revision).then_some(FeedPage {
         news: Vec::new(),
         next: after,
         more: false,
@@ -234,18 +234,22 @@ fn check<V: View + ?Sized>(
 
 /// Drops room events from before the user joined, which the room's summary covers, and those of rooms that the user has
 /// left.
-fn keep_from_joining<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, news: &mut Vec<News>) -> Result<(), Fatal> {
+fn drop_before_join<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    news: &mut Vec<FeedEvent>,
+) -> Result<(), Fatal> {
     let mut joined: BTreeMap<RoomId, Option<Revision>> = BTreeMap::new();
     for one in news.iter() {
-        if let To::Members(room) = one.to
+        if let Recipients::Members(room) = one.to
             && !joined.contains_key(&room)
         {
             let member = read.member(room, who.id, &who.name)?;
-            joined.insert(room, member.map(|member| member.joined.0));
+            joined.insert(room, member.map(|member| member.joined_rev.0));
         }
     }
     news.retain(|one| match (one.to, &one.body) {
-        (To::Members(room), NewsBody::Room { .. } | NewsBody::Receipt { .. }) => {
+        (Recipients::Members(room), FeedEventBody::Room { .. } | FeedEventBody::Receipt { .. }) => {
             joined[&room].is_some_and(|joined| one.position.revision > joined)
         }
         _ => true,
@@ -254,23 +258,23 @@ fn keep_from_joining<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, news: &m
 }
 
 /// The range of the journal that a query reads.
-struct Page {
+struct ReadRange {
     after: Position,
     through: Revision,
     /// Whether the page may end in the middle of a batch.
-    may_cut: bool,
+    may_split_batch: bool,
 }
 
 fn steps<V: View + ?Sized>(
     read: &Reader<'_, V>,
     system: &SystemRow,
-    page: Page,
+    page: ReadRange,
     audience: &dyn Audience,
-) -> Result<Option<Steps>, Fatal> {
-    let Page {
+) -> Result<Option<JournalSteps>, Fatal> {
+    let ReadRange {
         after,
         through,
-        may_cut,
+        may_split_batch: may_cut,
     } = page;
     // A position's index counts events, not journal items: a batch is one journal item but many events.
     let (from, seen) = match after.index {
@@ -292,12 +296,12 @@ fn steps<V: View + ?Sized>(
         .collect();
     let now = Position::after(system.epoch, read.space, system.revision);
     let is_cut = changes.len() >= CHANGES_MAX;
-    let mut teller = Teller {
+    let mut teller = FeedBuilder {
         read,
         names: BTreeMap::new(),
         joined: BTreeSet::new(),
         may_cut,
-        told: 0,
+        event_count: 0,
         bytes: 0,
         stopped: None,
     };
@@ -308,7 +312,7 @@ fn steps<V: View + ?Sized>(
             break;
         }
         if teller.is_full() {
-            return Ok(Some(Steps {
+            return Ok(Some(JournalSteps {
                 steps,
                 leaving,
                 next,
@@ -316,22 +320,22 @@ fn steps<V: View + ?Sized>(
             }));
         }
         let seen = if rev == after.revision { seen } else { 0 };
-        let all: u32 = change.touched.iter().map(units).sum();
+        let all: u32 = change.touched.iter().map(index_count).sum();
         let mut first = 0;
         for touched in change.touched {
-            let end = first + units(&touched);
+            let end = first + index_count(&touched);
             if end > seen {
                 let place = |index: u32| Position {
                     revision: rev,
                     index: if index == all { Position::WHOLE } else { index },
                     ..now
                 };
-                let news = teller.tell(rev, touched, seen.saturating_sub(first), audience, |unit| {
+                let news = teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
                     place(first + unit)
                 })?;
-                steps.push(Step { rev, touched, news });
+                steps.push(JournalStep { rev, touched, news });
                 if let Some(next) = teller.stopped {
-                    return Ok(Some(Steps {
+                    return Ok(Some(JournalSteps {
                         steps,
                         leaving,
                         next,
@@ -351,7 +355,7 @@ fn steps<V: View + ?Sized>(
             ..now
         };
     }
-    Ok(Some(Steps {
+    Ok(Some(JournalSteps {
         steps,
         leaving,
         next,
@@ -360,7 +364,7 @@ fn steps<V: View + ?Sized>(
 }
 
 /// Returns how many position indexes a journal item takes.
-pub(crate) fn units(touched: &Touched) -> u32 {
+pub(crate) fn index_count(touched: &Touched) -> u32 {
     match touched {
         Touched::Messages { first, last, .. } => u32::try_from(last.0 - first.0 + 1).expect("a batch is bounded"),
         // One event for the room's members, and one with the user's own unread counts.
@@ -369,17 +373,17 @@ pub(crate) fn units(touched: &Touched) -> u32 {
     }
 }
 
-impl News {
+impl FeedEvent {
     fn of_room(position: Position, room: RoomId, name: String, change: RoomChangeBody) -> Self {
         Self {
             position,
-            to: To::Members(room),
-            body: NewsBody::Room { room: name, change },
+            to: Recipients::Members(room),
+            body: FeedEventBody::Room { room: name, change },
         }
     }
 
     /// Builds the event for a user who has joined a room. `None` if the user is not a member any more.
-    fn of_joining<V: View + ?Sized>(
+    fn for_join<V: View + ?Sized>(
         read: &Reader<'_, V>,
         position: Position,
         room: RoomId,
@@ -391,8 +395,8 @@ impl News {
         let summary = summary(read, room, user, &row.name)?;
         Ok(summary.map(|summary| Self {
             position,
-            to: To::User(user),
-            body: NewsBody::Joined {
+            to: Recipients::User(user),
+            body: FeedEventBody::Joined {
                 user: row.name,
                 summary: Box::new(summary),
             },
@@ -407,28 +411,31 @@ impl News {
                 + message.files.0.len()
         };
         match &self.body {
-            NewsBody::Room { change, .. } => match change {
+            FeedEventBody::Room { change, .. } => match change {
                 RoomChangeBody::Message(message)
                 | RoomChangeBody::Edited(message)
                 | RoomChangeBody::Redacted(message) => of_message(message),
                 RoomChangeBody::Room(_) | RoomChangeBody::Event(_) => 0,
             },
-            NewsBody::Joined { summary, .. } => summary.last_message.as_ref().map_or(0, of_message),
-            NewsBody::Profile(user) => user.attributes.as_ref().map_or(0, String::len),
-            NewsBody::Own(_) | NewsBody::Receipt { .. } | NewsBody::Unread { .. } | NewsBody::AllProfiles => 0,
+            FeedEventBody::Joined { summary, .. } => summary.last_message.as_ref().map_or(0, of_message),
+            FeedEventBody::Profile(user) => user.attributes.as_ref().map_or(0, String::len),
+            FeedEventBody::Own(_)
+            | FeedEventBody::Receipt { .. }
+            | FeedEventBody::Unread { .. }
+            | FeedEventBody::AllProfiles => 0,
         }
     }
 }
 
 /// The current state of a user's membership in a room.
-struct InRoomNow {
+struct Membership {
     room: String,
     user: String,
     tail: RoomTailRow,
     row: MemberRow,
 }
 
-impl InRoomNow {
+impl Membership {
     /// Reads the membership. `None` if the user is not a member, or the room was deleted.
     fn of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<Self>, Fatal> {
         let (Some(room_row), Some(user_row)) = (read.row(at::Room { room })?, read.row(at::User { user })?) else {
@@ -445,22 +452,27 @@ impl InRoomNow {
         }))
     }
 
-    fn receipt(&self, position: Position, room: RoomId) -> News {
-        News {
+    fn receipt(&self, position: Position, room: RoomId) -> FeedEvent {
+        FeedEvent {
             position,
-            to: To::Members(room),
-            body: NewsBody::Receipt {
+            to: Recipients::Members(room),
+            body: FeedEventBody::Receipt {
                 room: self.room.clone(),
-                reading: MemberReading::of(self.user.clone(), &self.tail, &self.row),
+                reading: MemberReceipts::of(self.user.clone(), &self.tail, &self.row),
             },
         }
     }
 
-    fn unread<V: View + ?Sized>(&self, read: &Reader<'_, V>, position: Position, room: RoomId) -> Result<News, Fatal> {
-        Ok(News {
+    fn unread<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        position: Position,
+        room: RoomId,
+    ) -> Result<FeedEvent, Fatal> {
+        Ok(FeedEvent {
             position,
-            to: To::User(self.row.user),
-            body: NewsBody::Unread {
+            to: Recipients::User(self.row.user),
+            body: FeedEventBody::Unread {
                 room: self.room.clone(),
                 unread: unread(read, room, &self.tail, &self.row)?,
             },
@@ -468,26 +480,26 @@ impl InRoomNow {
     }
 }
 
-struct Teller<'a, V: View + ?Sized> {
+struct FeedBuilder<'a, V: View + ?Sized> {
     read: &'a Reader<'a, V>,
     /// Cached room names. `None` for a deleted room.
     names: BTreeMap<RoomId, Option<String>>,
     /// Rooms that a user in the audience has joined within this page.
     joined: BTreeSet<RoomId>,
     may_cut: bool,
-    told: usize,
+    event_count: usize,
     bytes: usize,
     /// The position at which the page ends, if that is in the middle of a batch.
     stopped: Option<Position>,
 }
 
-impl<V: View + ?Sized> Teller<'_, V> {
+impl<V: View + ?Sized> FeedBuilder<'_, V> {
     fn is_full(&self) -> bool {
-        self.told >= NEWS_MAX || self.bytes >= BYTES_MAX
+        self.event_count >= EVENTS_MAX || self.bytes >= BYTES_MAX
     }
 
-    fn add(&mut self, news: &mut Vec<News>, one: News) {
-        self.told += 1;
+    fn add(&mut self, news: &mut Vec<FeedEvent>, one: FeedEvent) {
+        self.event_count += 1;
         self.bytes += one.bytes();
         news.push(one);
     }
@@ -502,9 +514,9 @@ impl<V: View + ?Sized> Teller<'_, V> {
     }
 
     /// Returns the users in the audience who share a room with `user`, including `user`.
-    fn acquainted(&self, user: UserId, audience: &dyn Audience) -> Result<BTreeSet<UserId>, Fatal> {
+    fn sharing_a_room(&self, user: UserId, audience: &dyn Audience) -> Result<BTreeSet<UserId>, Fatal> {
         let mut found: BTreeSet<UserId> = audience.has_user(user).then_some(user).into_iter().collect();
-        let range = Group::of::<at::UserRoom>(user).range(self.read.space);
+        let range = KeyGroup::of::<at::UserRoom>(user).range(self.read.space);
         self.read
             .view
             .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
@@ -515,21 +527,21 @@ impl<V: View + ?Sized> Teller<'_, V> {
     }
 
     /// Returns whether members get each other's receipts as events. Large rooms would produce too many.
-    fn tells_receipts(&self, room: RoomId) -> Result<bool, Fatal> {
+    fn shares_receipts(&self, room: RoomId) -> Result<bool, Fatal> {
         let tail = self.read.row(at::RoomTail { room })?;
-        Ok(tail.is_some_and(|tail| tail.members <= TOLD_MEMBERS_MAX))
+        Ok(tail.is_some_and(|tail| tail.members <= RECEIPT_BROADCAST_MEMBERS_MAX))
     }
 
     /// Builds the audience's events for one journal item, without the first `skip` units. `place(n)` returns the
     /// position after `n` units.
-    fn tell(
+    fn build(
         &mut self,
         rev: Revision,
         touched: Touched,
         skip: u32,
         audience: &dyn Audience,
         place: impl Fn(u32) -> Position,
-    ) -> Result<Vec<News>, Fatal> {
+    ) -> Result<Vec<FeedEvent>, Fatal> {
         let mut news = Vec::new();
         let has_room = |room| audience.has_room(room) || self.joined.contains(&room);
         match touched {
@@ -548,7 +560,7 @@ impl<V: View + ?Sized> Teller<'_, V> {
                     };
                     let change = RoomChangeBody::Message(Box::new(row.entity(name.clone(), seq)));
                     let room_name = name.clone();
-                    self.add(&mut news, News::of_room(place(unit + 1), room, room_name, change));
+                    self.add(&mut news, FeedEvent::of_room(place(unit + 1), room, room_name, change));
                 }
             }
             Touched::Edited { room, .. }
@@ -560,23 +572,23 @@ impl<V: View + ?Sized> Teller<'_, V> {
                 let Some(name) = self.name(room)? else {
                     return Ok(news);
                 };
-                if let Some(change) = told_at(self.read, room, &name, rev)? {
-                    self.add(&mut news, News::of_room(place(1), room, name, change));
+                if let Some(change) = feed_event_at(self.read, room, &name, rev)? {
+                    self.add(&mut news, FeedEvent::of_room(place(1), room, name, change));
                 }
             }
             // A very large room has no `Left` item for each member, so send one event to all of them.
             Touched::RoomDeleted { room } if has_room(room) => {
                 if let Some(gone) = self.read.row(at::GoneRoom { room })? {
-                    let (position, to) = (place(1), To::Members(room));
-                    let body = NewsBody::Own(Own::Left { room: gone.name });
-                    self.add(&mut news, News { position, to, body });
+                    let (position, to) = (place(1), Recipients::Members(room));
+                    let body = FeedEventBody::Own(PrivateEvent::Left { room: gone.name });
+                    self.add(&mut news, FeedEvent { position, to, body });
                 }
             }
             Touched::Joined { room, user } if audience.has_user(user) => {
                 // Skip this join if the user has left and joined again since. The later join has its own event.
-                let is_present = |member: &InRoomNow| member.row.joined.0 == rev;
-                if InRoomNow::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
-                    && let Some(joined) = News::of_joining(self.read, place(1), room, user)?
+                let is_present = |member: &Membership| member.row.joined_rev.0 == rev;
+                if Membership::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
+                    && let Some(joined) = FeedEvent::for_join(self.read, place(1), room, user)?
                 {
                     self.joined.insert(room);
                     self.add(&mut news, joined);
@@ -584,18 +596,18 @@ impl<V: View + ?Sized> Teller<'_, V> {
             }
             Touched::Receipt { room, user } => {
                 let hears = audience.has_user(user);
-                let follows = has_room(room) && self.tells_receipts(room)?;
+                let follows = has_room(room) && self.shares_receipts(room)?;
                 if !hears && !follows {
                     return Ok(news);
                 }
-                let Some(member) = InRoomNow::of(self.read, room, user)? else {
+                let Some(member) = Membership::of(self.read, room, user)? else {
                     return Ok(news);
                 };
                 if follows && skip == 0 {
                     self.add(&mut news, member.receipt(place(1), room));
                 }
                 // If the user has joined again since, the event for that join carries the unread counts.
-                if hears && member.row.joined.0 <= rev {
+                if hears && member.row.joined_rev.0 <= rev {
                     let unread = member.unread(self.read, place(2), room)?;
                     self.add(&mut news, unread);
                 }
@@ -607,18 +619,18 @@ impl<V: View + ?Sized> Teller<'_, V> {
                         ..row.entity(user)
                     };
                     let profile = Arc::new(profile);
-                    for listener in self.acquainted(user, audience)? {
-                        let (position, to) = (place(1), To::User(listener));
-                        let body = NewsBody::Profile(Arc::clone(&profile));
-                        self.add(&mut news, News { position, to, body });
+                    for listener in self.sharing_a_room(user, audience)? {
+                        let (position, to) = (place(1), Recipients::User(listener));
+                        let body = FeedEventBody::Profile(Arc::clone(&profile));
+                        self.add(&mut news, FeedEvent { position, to, body });
                     }
                 }
             }
             Touched::Unread { room, seq } => {
                 for user in audience.in_room(room) {
-                    if let Some(member) = InRoomNow::of(self.read, room, user)?
-                        && Reading::of(&member.tail, &member.row).read < seq
-                        && member.row.joined.0 <= rev
+                    if let Some(member) = Membership::of(self.read, room, user)?
+                        && ReadState::of(&member.tail, &member.row).read < seq
+                        && member.row.joined_rev.0 <= rev
                     {
                         let unread = member.unread(self.read, place(1), room)?;
                         self.add(&mut news, unread);
@@ -631,16 +643,16 @@ impl<V: View + ?Sized> Teller<'_, V> {
             | Touched::Invitation { user }
                 if audience.has_user(user) =>
             {
-                let mine = |own: &Own| match own {
-                    Own::Left { .. } => matches!(touched, Touched::Left { .. }),
-                    Own::Data { .. } | Own::Blocked { .. } => matches!(touched, Touched::Data { .. }),
-                    Own::Invitation { .. } => matches!(touched, Touched::Invitation { .. }),
-                    Own::SessionEnded { .. } => matches!(touched, Touched::Session { .. }),
+                let mine = |own: &PrivateEvent| match own {
+                    PrivateEvent::Left { .. } => matches!(touched, Touched::Left { .. }),
+                    PrivateEvent::Data { .. } | PrivateEvent::Blocked { .. } => matches!(touched, Touched::Data { .. }),
+                    PrivateEvent::Invitation { .. } => matches!(touched, Touched::Invitation { .. }),
+                    PrivateEvent::SessionEnded { .. } => matches!(touched, Touched::Session { .. }),
                 };
-                for own in own::marks(self.read, user, rev)?.into_iter().filter(mine) {
-                    let (position, to) = (place(0), To::User(user));
-                    let body = NewsBody::Own(own);
-                    self.add(&mut news, News { position, to, body });
+                for own in own::at_revision(self.read, user, rev)?.into_iter().filter(mine) {
+                    let (position, to) = (place(0), Recipients::User(user));
+                    let body = FeedEventBody::Own(own);
+                    self.add(&mut news, FeedEvent { position, to, body });
                 }
                 // These events form one unit: a client that resumes before the last one gets all of them again.
                 if let Some(last) = news.last_mut() {

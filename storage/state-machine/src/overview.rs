@@ -3,12 +3,12 @@
 
 use crate::entity::{Message, Role, Room};
 use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::names;
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::receipts::{Unread, unread};
-use crate::refusal::{Refusal, RootsOnly};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{MessageHead, RoomTailRow, Row, UserRoomRow};
 use crate::version::FEEDS;
@@ -40,7 +40,7 @@ pub(crate) fn summary<V: View + ?Sized>(
         true => None,
         false => {
             let seq = tail.last_seq;
-            Some(read.must(at::Message { room, seq })?.entity(row.name.clone(), seq))
+            Some(read.require(at::Message { room, seq })?.entity(row.name.clone(), seq))
         }
     };
     let unread = unread(read, room, &tail, &member)?;
@@ -54,9 +54,9 @@ pub(crate) fn summary<V: View + ?Sized>(
 }
 
 /// Refuses root, which is in no room and so has no feed, and cluster versions without feeds.
-pub(crate) fn check_has_feed<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) -> Result<(), Stop> {
+pub(crate) fn check_has_feed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
     if who.is_root() {
-        return Err(Refusal::NoFeedOfRoot.into());
+        return Err(Refusal::RootHasNoFeed.into());
     }
     let (needed, version) = (FEEDS, read.version()?);
     if version < needed {
@@ -71,7 +71,7 @@ pub struct GetSummaries {
     pub rooms: Vec<RoomId>,
 }
 
-impl Ask for GetSummaries {
+impl TypedQuery for GetSummaries {
     type Answer = Vec<Summary>;
 
     fn may_take_long(&self) -> bool {
@@ -82,7 +82,7 @@ impl Ask for GetSummaries {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Summary>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Summary>, Stop> {
         check_has_feed(read, who)?;
         let summaries = self.rooms.iter().map(|room| summary(read, *room, who.id, &who.name));
         Ok(summaries.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
@@ -95,7 +95,7 @@ pub struct GetSummary {
     pub room: String,
 }
 
-impl Ask for GetSummary {
+impl TypedQuery for GetSummary {
     type Answer = Summary;
 
     fn may_take_long(&self) -> bool {
@@ -106,9 +106,9 @@ impl Ask for GetSummary {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Summary, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Summary, Stop> {
         check_has_feed(read, who)?;
-        let found = read.room_in_path(&self.room)?;
+        let found = read.require_room(&self.room)?;
         let room = || self.room.clone();
         Ok(summary(read, found.room, who.id, &who.name)?.ok_or_else(|| Refusal::NotAMember { room: room() })?)
     }
@@ -124,7 +124,7 @@ pub struct Memberships {
     pub rooms: Vec<RoomId>,
 }
 
-impl Ask for ListMemberships {
+impl TypedQuery for ListMemberships {
     type Answer = Memberships;
 
     fn may_take_long(&self) -> bool {
@@ -135,9 +135,9 @@ impl Ask for ListMemberships {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Memberships, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Memberships, Stop> {
         check_has_feed(read, who)?;
-        let range = Group::of::<at::UserRoom>(who.id).range(read.space);
+        let range = KeyGroup::of::<at::UserRoom>(who.id).range(read.space);
         let mut rooms = Vec::new();
         read.view
             .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
@@ -165,7 +165,7 @@ pub struct ListActivity {
     pub limit: usize,
 }
 
-impl Ask for ListActivity {
+impl TypedQuery for ListActivity {
     type Answer = Vec<Activity>;
 
     fn may_take_long(&self) -> bool {
@@ -176,22 +176,22 @@ impl Ask for ListActivity {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Activity>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Activity>, Stop> {
         if !who.is_root() {
-            return Err(RootsOnly::KeepPlace.into());
+            return Err(PrivilegedAction::KeepPlace.into());
         }
-        let range = Group::all::<at::RoomTail>().range(read.space);
+        let range = KeyGroup::all::<at::RoomTail>().range(read.space);
         let from = match self.after {
             Some(RoomId(last)) => at::RoomTail { room: RoomId(last + 1) }.encode(read.space),
             None => range.start,
         };
         let tails = read.view.scan(&from, &range.end, false, self.limit)?;
         let active = tails.iter().map(|(key, value)| {
-            let (at::RoomTail { room }, tail) = (Place::decode(key)?, RoomTailRow::from_bytes(value)?);
+            let (at::RoomTail { room }, tail) = (RowKey::decode(key)?, RoomTailRow::from_bytes(value)?);
             let message = match tail.is_empty() {
                 true => {
                     let name = read.room(room)?.name;
-                    read.must(at::RoomName { name: &name })?.created_rev
+                    read.require(at::RoomName { name: &name })?.created_rev
                 }
                 false => {
                     let mut created = tail.rev;
@@ -207,7 +207,7 @@ impl Ask for ListActivity {
             Ok(Activity {
                 room,
                 message,
-                change: tail.rev.max(tail.told.0),
+                change: tail.rev.max(tail.feed_rev.0),
             })
         });
         Ok(active.collect::<Result<_, Fatal>>()?)

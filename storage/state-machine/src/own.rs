@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 use crate::apply::Context;
 use crate::ids::{Revision, UserId};
 use crate::journal;
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::read::Reader;
 use crate::rejection::Fatal;
 use crate::rows::Row;
@@ -15,7 +15,7 @@ use crate::view::View;
 
 /// A private event. Stored variant tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum Own {
+pub enum PrivateEvent {
     /// The user left the room or was removed from it, or the room was deleted.
     Left {
         room: String,
@@ -40,19 +40,19 @@ pub enum Own {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct OwnRow {
-    what: Own,
+pub struct PrivateEventRow {
+    what: PrivateEvent,
 }
 
 /// The maximum number of old events that a new one deletes. It is more than one, so that a backlog shrinks.
 const SWEPT_MAX: usize = 4;
 
 /// Stores a private event. Events of the same change keep the order of the calls.
-pub(crate) fn note<V: View>(context: &mut Context<'_, V>, user: UserId, what: Own) -> Result<(), Fatal> {
+pub(crate) fn record<V: View>(context: &mut Context<'_, V>, user: UserId, what: PrivateEvent) -> Result<(), Fatal> {
     if context.version < FEEDS || user == UserId::ROOT {
         return Ok(());
     }
-    let range = Group::of::<at::Own>(user).range(context.space);
+    let range = KeyGroup::of::<at::Own>(user).range(context.space);
     let newest = context.state.scan(&range.start, &range.end, true, 1)?;
     let newest = newest.first().map(|(key, _)| at::Own::decode(key)).transpose()?;
     let index = match newest {
@@ -69,7 +69,7 @@ pub(crate) fn note<V: View>(context: &mut Context<'_, V>, user: UserId, what: Ow
         }
     }
     let rev = context.rev;
-    context.put(at::Own { user, rev, index }, &OwnRow { what });
+    context.put(at::Own { user, rev, index }, &PrivateEventRow { what });
     Ok(())
 }
 
@@ -79,21 +79,25 @@ pub(crate) fn since<V: View + ?Sized>(
     user: UserId,
     rev: Revision,
     limit: usize,
-) -> Result<Vec<(at::Own, Own)>, Fatal> {
+) -> Result<Vec<(at::Own, PrivateEvent)>, Fatal> {
     let from = at::Own { user, rev, index: 0 }.encode(read.space);
-    let to = Group::of::<at::Own>(user).range(read.space).end;
+    let to = KeyGroup::of::<at::Own>(user).range(read.space).end;
     let rows = read.view.scan(&from, &to, false, limit)?;
     rows.iter()
-        .map(|(key, value)| Ok((at::Own::decode(key)?, OwnRow::from_bytes(value)?.what)))
+        .map(|(key, value)| Ok((at::Own::decode(key)?, PrivateEventRow::from_bytes(value)?.what)))
         .collect()
 }
 
 /// Returns the user's private events of one revision.
-pub(crate) fn marks<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, rev: Revision) -> Result<Vec<Own>, Fatal> {
+pub(crate) fn at_revision<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    rev: Revision,
+) -> Result<Vec<PrivateEvent>, Fatal> {
     let place = |rev| at::Own { user, rev, index: 0 }.encode(read.space);
     let (from, to) = (place(rev), place(Revision(rev.0 + 1)));
     let rows = read.view.scan(&from, &to, false, usize::MAX)?;
     rows.iter()
-        .map(|(_, value)| Ok(OwnRow::from_bytes(value)?.what))
+        .map(|(_, value)| Ok(PrivateEventRow::from_bytes(value)?.what))
         .collect()
 }

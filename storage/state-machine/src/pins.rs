@@ -2,13 +2,13 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, InRoom, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::entity::Message;
 use crate::event::EventBody;
 use crate::ids::{RoomId, Seq};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::names;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
@@ -34,7 +34,7 @@ pub struct PinMessage {
 }
 
 impl Rules for PinMessage {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: PINS_REACTIONS,
         long: false,
         frees_space: false,
@@ -44,11 +44,11 @@ impl Rules for PinMessage {
         names::check("room", &self.room)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.room_in_path(&self.room)?;
-        let message = read.message_in_path(&found, &self.room, self.seq)?;
-        InRoom::of(&read, &context.who, &self.room, &found)?.check_update()?;
+        let found = read.require_room(&self.room)?;
+        let message = read.require_message(&found, &self.room, self.seq)?;
+        RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_update()?;
         context.check_conditions(Some(message.rev))?;
         let (room, seq) = (found.room, self.seq);
         if message.text.is_none() {
@@ -56,7 +56,7 @@ impl Rules for PinMessage {
         }
         let place = at::Pin { room, seq };
         if read.row(place)?.is_some() == self.pinned {
-            return Ok(Done::new(Changed));
+            return Ok(Applied::new(Changed));
         }
         if self.pinned {
             if pins(&read, room)?.len() >= PINS_MAX {
@@ -68,7 +68,7 @@ impl Rules for PinMessage {
                 .into());
             }
             let row = PinRow {
-                by: context.who.name.clone(),
+                by: context.caller.name.clone(),
                 at_ms: context.wall_ms,
             };
             context.put(place, &row);
@@ -76,8 +76,8 @@ impl Rules for PinMessage {
             context.delete(place);
         }
         let pinned = self.pinned;
-        context.tell_and_record(room, EventBody::Pin { seq, pinned })?;
-        Ok(Done::new(Changed))
+        context.emit_and_record(room, EventBody::Pin { seq, pinned })?;
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -95,7 +95,7 @@ pub struct Pinned {
     pub at_ms: u64,
 }
 
-impl Ask for ListPins {
+impl TypedQuery for ListPins {
     type Answer = Vec<Pinned>;
 
     fn may_take_long(&self) -> bool {
@@ -106,12 +106,12 @@ impl Ask for ListPins {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Pinned>, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Pinned>, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let shown = pins(read, room)?.into_iter().map(|(seq, pin)| {
-            let message = read.must(at::Message { room, seq })?;
+            let message = read.require(at::Message { room, seq })?;
             Ok(Pinned {
                 message: message.entity(self.room.clone(), seq),
                 by: pin.by,
@@ -123,7 +123,7 @@ impl Ask for ListPins {
 }
 
 fn pins<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(Seq, PinRow)>, Fatal> {
-    let range = Group::of::<at::Pin>(room).range(read.space);
+    let range = KeyGroup::of::<at::Pin>(room).range(read.space);
     let pins = read.view.scan(&range.start, &range.end, false, PINS_MAX)?;
     pins.iter()
         .map(|(key, value)| Ok((at::Pin::decode(key)?.seq, PinRow::from_bytes(value)?)))

@@ -17,7 +17,7 @@
 //! | `token-reset-on-restart` | a fencing token is derived from how long the leader has led, not from the revision | `locks`, `Clock::stamp` |
 //! | `expiry-by-local-clock` | expiry uses the leader's wall clock instead of the replicated clock | `apply` |
 
-use crate::keys::{Group, at};
+use crate::keys::{KeyGroup, at};
 
 /// A bug that can be planted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,7 +96,7 @@ mod on {
 
 /// Returns the change that deletes all idempotency records, for [`Bug::DedupMissingFromSnapshot`].
 pub fn dedup_rows(space: crate::SpaceId) -> crate::Change {
-    let std::ops::Range { start: from, end: to } = Group::all::<at::Dedup>().range(space);
+    let std::ops::Range { start: from, end: to } = KeyGroup::all::<at::Dedup>().range(space);
     crate::Change::DeleteRange { from, to }
 }
 

@@ -5,15 +5,15 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, InRoom, Rules, Swept, Traits};
-use crate::history::each;
+use crate::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules, Swept};
+use crate::history::visit_messages;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::names;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::read::Reader;
-use crate::refusal::{Refusal, RootsOnly};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::Row;
 use crate::version::MODERATION;
@@ -36,7 +36,7 @@ pub struct PurgeRow {
 
 /// Marks an unfinished bulk redaction, so that the leader can find it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct PurgingRow {}
+pub struct PendingPurgeRow {}
 
 /// The user whose messages are redacted.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -59,7 +59,7 @@ pub struct RedactAllOf {
 }
 
 impl Rules for RedactAllOf {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: true,
@@ -73,9 +73,9 @@ impl Rules for RedactAllOf {
         }
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.room_in_path(&self.room)?;
+        let found = read.require_room(&self.room)?;
         let room = found.room;
         let sender = match self.sender {
             Sender::Id(id) => Ok(id),
@@ -85,11 +85,11 @@ impl Rules for RedactAllOf {
                 None => Err(Refusal::UnknownSender { user: name }),
             },
         };
-        let own = sender.as_ref().is_ok_and(|sender| *sender == context.who.id);
-        InRoom::of(&read, &context.who, &self.room, &found)?.check_redact(own)?;
+        let own = sender.as_ref().is_ok_and(|sender| *sender == context.caller.id);
+        RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_redact(own)?;
         context.check_conditions(Some(read.tail(room)?.rev))?;
         let sender = sender?;
-        let range = Group::of::<at::Purge>(room).range(context.space);
+        let range = KeyGroup::of::<at::Purge>(room).range(context.space);
         let before = context.state.scan(&range.start, &range.end, false, PURGES_MAX)?;
         if before.len() == PURGES_MAX {
             let mut done = None;
@@ -110,7 +110,7 @@ impl Rules for RedactAllOf {
         let end = Seq(tail.last_seq.0 + 1);
         let row = PurgeRow {
             sender,
-            by: context.who.name.clone(),
+            by: context.caller.name.clone(),
             at_ms: context.wall_ms,
             next: next.max(tail.first_seq),
             end: self.before.map_or(end, |before| before.min(end)),
@@ -119,10 +119,10 @@ impl Rules for RedactAllOf {
         let began = context.rev;
         context.put(at::Purge { room, began }, &row);
         if !row.is_done() {
-            context.put(at::Purging { room, began }, &PurgingRow {});
+            context.put(at::Purging { room, began }, &PendingPurgeRow {});
         }
         context.touch(Touched::InRoom { room });
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -134,7 +134,7 @@ impl PurgeRow {
 
 /// The next step of an unfinished bulk redaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Task {
+pub struct RedactionStep {
     pub room: RoomId,
     pub began: Revision,
     pub room_name: String,
@@ -145,16 +145,16 @@ pub struct Task {
 }
 
 /// Returns the next step of an unfinished bulk redaction, if there is one. Checks at most `messages` messages.
-pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Option<Task>, Fatal> {
+pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Option<RedactionStep>, Fatal> {
     let read = Reader { view, space };
-    let range = Group::all::<at::Purging>().range(space);
+    let range = KeyGroup::all::<at::Purging>().range(space);
     let Some((key, _)) = view.scan(&range.start, &range.end, false, 1)?.pop() else {
         return Ok(None);
     };
-    let at::Purging { room, began } = Place::decode(&key)?;
+    let at::Purging { room, began } = RowKey::decode(&key)?;
     let (Some(row), Some(purge)) = (read.row(at::Room { room })?, read.row(at::Purge { room, began })?) else {
         // The room was deleted. An empty last step lets the leader finish the task.
-        return Ok(Some(Task {
+        return Ok(Some(RedactionStep {
             room,
             began,
             room_name: String::new(),
@@ -166,13 +166,13 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
     let mut found = Vec::new();
     let end = Seq(next.0.saturating_add(messages as u64)).min(purge.end);
     let count = end.0.saturating_sub(next.0) as usize;
-    each(view, space, room, next, count, &mut |seq, message| {
+    visit_messages(view, space, room, next, count, &mut |seq, message| {
         if message.sender == purge.sender && message.redacted_at_ms.is_none() {
             found.push(seq);
         }
         Ok(())
     })?;
-    Ok(Some(Task {
+    Ok(Some(RedactionStep {
         room,
         began,
         room_name: row.name,
@@ -192,7 +192,7 @@ pub struct AdvanceRedactions {
 }
 
 impl Rules for AdvanceRedactions {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: true,
@@ -202,9 +202,9 @@ impl Rules for AdvanceRedactions {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::AdvanceRedactions.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::AdvanceRedactions.into());
         }
         context.check_conditions(None)?;
         let Self {
@@ -219,14 +219,14 @@ impl Rules for AdvanceRedactions {
             if next > row.next {
                 row.next = next;
                 row.redacted += redacted;
-                context.put_unseen(at::Purge { room, began }, &row);
+                context.put_invisible(at::Purge { room, began }, &row);
             }
             is_done = row.is_done();
         }
         if is_done {
             context.state.delete(at::Purging { room, began }.encode(context.space));
         }
-        Ok(Done::new(Swept { more: !is_done }))
+        Ok(Applied::new(Swept { more: !is_done }))
     }
 }
 
@@ -249,7 +249,7 @@ pub struct Redactions {
     pub is_done: bool,
 }
 
-impl Ask for ListRedactions {
+impl TypedQuery for ListRedactions {
     type Answer = Vec<Redactions>;
 
     fn may_take_long(&self) -> bool {
@@ -260,11 +260,13 @@ impl Ask for ListRedactions {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Redactions>, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
-        let moderates = InRoom::of(read, who, &self.room, &found)?.check_redact(false).is_ok();
-        let range = Group::of::<at::Purge>(found.room).range(read.space);
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Redactions>, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let moderates = RoomAccess::of(read, who, &self.room, &found)?
+            .check_redact(false)
+            .is_ok();
+        let range = KeyGroup::of::<at::Purge>(found.room).range(read.space);
         let rows = read.view.scan(&range.start, &range.end, false, PURGES_MAX)?;
         let mut shown = Vec::new();
         for (key, value) in rows {
@@ -284,7 +286,7 @@ impl Ask for ListRedactions {
             });
         }
         if shown.is_empty() && !moderates {
-            let (rule, room) = (crate::refusal::RoomRule::Redact, self.room.clone());
+            let (rule, room) = (crate::refusal::RoomAction::Redact, self.room.clone());
             return Err(Refusal::NotAllowed { rule, room }.into());
         }
         Ok(shown)

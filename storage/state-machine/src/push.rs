@@ -10,22 +10,24 @@ mod due;
 mod key;
 mod settings;
 
-pub use self::claims::{ClaimDue, Mark, NotifierRow, has_devices};
+pub use self::claims::{ClaimDue, NotifierRow, PushCursor, has_devices};
 pub use self::devices::{
     DEVICES_MAX, Device, DevicesRow, ForgetDevice, ListDevices, PutDevice, Target, URL_BYTES_MAX, WebPushKeys,
 };
-pub(crate) use self::devices::{forget_of, forget_of_session};
-pub(crate) use self::due::note_imported_answer;
-pub use self::due::{Due, FindDue, GetNotices, ImportedAnswerRow, Notice, Reason, Stretch};
+pub(crate) use self::devices::{remove_of_session, remove_of_user};
+pub(crate) use self::due::mark_imported_reply;
+pub use self::due::{Due, DueRange, FindDue, GetNotices, ImportedReplyRow, Notification, Reason};
 pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
-pub use self::settings::{EagerRow, GetNotifications, Notify, PutNotifications, QuietHours, Wishes, WishesRow};
-use crate::read::Who;
-use crate::refusal::RootsOnly;
+pub use self::settings::{
+    GetNotifications, NotifyAllRow, NotifyLevel, PushSettings, PushSettingsRow, PutNotifications, QuietHours,
+};
+use crate::read::AuthenticatedCaller;
+use crate::refusal::PrivilegedAction;
 use crate::rejection::Stop;
 
-fn check_node(who: &Who) -> Result<(), Stop> {
+fn check_root(who: &AuthenticatedCaller) -> Result<(), Stop> {
     match who.is_root() {
         true => Ok(()),
-        false => Err(RootsOnly::Notify.into()),
+        false => Err(PrivilegedAction::Notify.into()),
     }
 }

@@ -2,23 +2,23 @@
 //! snapshot that answers it. A paged query costs no more than its page and a search: neither grows with the size of the
 //! room or the number of users.
 //!
-//! Each query is a type that implements [`Ask`], in the file of its topic.
+//! Each query is a type that implements [`TypedQuery`], in the file of its topic.
 
 mod list;
 
-pub use self::list::Listed;
+pub use self::list::ListPage;
 pub(crate) use self::list::{check_limit, is_long, list};
 use crate::command::Caller;
 use crate::ids::{Epoch, Revision, SpaceId};
 use crate::keys::at;
 use crate::names;
-use crate::read::{Reader, Who};
-use crate::rejection::{Code, Fatal, Rejection, Stop, settle};
+use crate::read::{AuthenticatedCaller, Reader};
+use crate::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
 use crate::rows::SystemRow;
 use crate::view::View;
 
 /// A typed query. No method has a default, so that the author of a query must decide each of them.
-pub trait Ask: Send {
+pub trait TypedQuery: Send {
     type Answer: Send;
 
     /// Returns whether the query may read hundreds of rows, or search among all messages of a room.
@@ -28,7 +28,7 @@ pub trait Ask: Send {
     fn check(&self) -> Result<(), Rejection>;
 
     /// Answers the query. Refusals must follow the order of the API contract: 404 before 403.
-    fn answer(&mut self, state: &State<'_>) -> Result<Self::Answer, Stop>;
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Self::Answer, Stop>;
 }
 
 /// A query together with its caller.
@@ -41,7 +41,7 @@ pub struct Query<Q> {
 
 /// An answer and the state that it reflects, read from one view.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answered<A> {
+pub struct QueryResult<A> {
     pub epoch: Epoch,
     pub revision: Revision,
     pub answer: Result<A, Rejection>,
@@ -50,15 +50,15 @@ pub struct Answered<A> {
 }
 
 /// The state from which a query is answered, and the authenticated caller.
-pub struct State<'a> {
+pub struct QueryContext<'a> {
     pub(crate) read: Reader<'a, dyn View + 'a>,
     pub(crate) system: SystemRow,
-    pub(crate) who: Who,
+    pub(crate) who: AuthenticatedCaller,
 }
 
 /// Answers from one view. A refusal is in the answer; an error means that the state is damaged or
 /// cannot be read.
-pub fn query<Q: Ask>(view: &dyn View, query: &mut Query<Q>) -> Result<Answered<Q::Answer>, Fatal> {
+pub fn query<Q: TypedQuery>(view: &dyn View, query: &mut Query<Q>) -> Result<QueryResult<Q::Answer>, Fatal> {
     let read = Reader {
         view,
         space: query.space,
@@ -66,13 +66,13 @@ pub fn query<Q: Ask>(view: &dyn View, query: &mut Query<Q>) -> Result<Answered<Q
     let system = read.system()?;
     let (epoch, revision) = (system.epoch, system.revision);
     let (answer, as_admin) = match check(query) {
-        Ok(()) => match settle(answer(read, system, query))? {
+        Ok(()) => match split_fatal(answer(read, system, query))? {
             Ok((answer, as_admin)) => (Ok(answer), as_admin),
             Err(refusal) => (Err(refusal.into()), false),
         },
         Err(malformed) => (Err(malformed), false),
     };
-    Ok(Answered {
+    Ok(QueryResult {
         epoch,
         revision,
         answer,
@@ -81,18 +81,18 @@ pub fn query<Q: Ask>(view: &dyn View, query: &mut Query<Q>) -> Result<Answered<Q
 }
 
 /// Authenticates the caller and then runs the query, because the API contract puts 401 before the query's own refusals.
-fn answer<Q: Ask>(
+fn answer<Q: TypedQuery>(
     read: Reader<'_, dyn View + '_>,
     system: SystemRow,
     query: &mut Query<Q>,
 ) -> Result<(Q::Answer, bool), Stop> {
-    let who = read.who(&query.caller, system.elapsed_ms)?;
-    let state = State { read, system, who };
+    let who = read.authenticate(&query.caller, system.elapsed_ms)?;
+    let state = QueryContext { read, system, who };
     let answer = query.question.answer(&state)?;
-    Ok((answer, state.who.was_admin.get()))
+    Ok((answer, state.who.used_admin_access.get()))
 }
 
-fn check<Q: Ask>(query: &Query<Q>) -> Result<(), Rejection> {
+fn check<Q: TypedQuery>(query: &Query<Q>) -> Result<(), Rejection> {
     if query.space != SpaceId::MAIN {
         let detail = format!("there is no space {}", query.space);
         return Err(Rejection::new(Code::BadRequest, detail));
@@ -105,30 +105,30 @@ fn check<Q: Ask>(query: &Query<Q>) -> Result<(), Rejection> {
 }
 
 /// A type-erased query. It is passed to the code that holds the state, and carries the answer back.
-pub trait Question: Send {
+pub trait AnyQuery: Send {
     fn may_take_long(&self) -> bool;
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal>;
 }
 
-/// The [`Question`] for one type of query, with a slot for its answer.
-pub struct Asked<Q: Ask> {
+/// The [`AnyQuery`] for one type of query, with a slot for its answer.
+pub struct PendingQuery<Q: TypedQuery> {
     query: Query<Q>,
-    answered: Option<Answered<Q::Answer>>,
+    answered: Option<QueryResult<Q::Answer>>,
 }
 
-impl<Q: Ask> Asked<Q> {
+impl<Q: TypedQuery> PendingQuery<Q> {
     pub fn new(query: Query<Q>) -> Self {
         Self { query, answered: None }
     }
 
     /// Returns the answer, or `None` if the query was never run.
-    pub fn into_answered(self) -> Option<Answered<Q::Answer>> {
+    pub fn into_answered(self) -> Option<QueryResult<Q::Answer>> {
         self.answered
     }
 }
 
-impl<Q: Ask> Question for Asked<Q> {
+impl<Q: TypedQuery> AnyQuery for PendingQuery<Q> {
     fn may_take_long(&self) -> bool {
         self.query.question.may_take_long()
     }
@@ -143,7 +143,7 @@ impl<Q: Ask> Question for Asked<Q> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetPosition;
 
-impl Ask for GetPosition {
+impl TypedQuery for GetPosition {
     type Answer = ();
 
     fn may_take_long(&self) -> bool {
@@ -154,14 +154,14 @@ impl Ask for GetPosition {
         Ok(())
     }
 
-    fn answer(&mut self, _state: &State<'_>) -> Result<(), Stop> {
+    fn answer(&mut self, _state: &QueryContext<'_>) -> Result<(), Stop> {
         Ok(())
     }
 }
 
 /// The progress of the state. Readers wait for its revision, and a new leader continues from its clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Standing {
+pub struct StateProgress {
     pub epoch: Epoch,
     pub revision: Revision,
     /// The replicated clock when something was last written.
@@ -172,10 +172,10 @@ pub struct Standing {
     pub next_expiry_ms: Option<u64>,
 }
 
-pub fn standing<V: View + ?Sized>(state: &V, space: SpaceId) -> Result<Standing, Fatal> {
+pub fn progress<V: View + ?Sized>(state: &V, space: SpaceId) -> Result<StateProgress, Fatal> {
     let read = Reader { view: state, space };
     let system = read.system()?;
-    Ok(Standing {
+    Ok(StateProgress {
         epoch: system.epoch,
         revision: system.revision,
         elapsed_ms: system.elapsed_ms,

@@ -5,12 +5,12 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::event::EventBody;
 use crate::history::StoredPage;
 use crate::ids::{RoomId, Seq, UserId};
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
@@ -31,7 +31,7 @@ pub struct ReactionsRow {
 
 /// One user's reactions to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub struct ReactedRow {
+pub struct UserReactionsRow {
     /// The user's name at their first reaction. It is shown after the user is deleted.
     user: String,
     keys: Vec<String>,
@@ -54,13 +54,13 @@ pub fn check_key(key: &str) -> Result<(), Rejection> {
 
 /// Compares two keys, ignoring the emoji variation selector (U+FE0F), which only some keyboards add.
 fn is_same(one: &str, other: &str) -> bool {
-    const AS_PICTURE: char = '\u{fe0f}';
-    let seen = |key: &str| key.chars().filter(|c| *c != AS_PICTURE).collect::<Vec<_>>();
+    const VARIATION_SELECTOR: char = '\u{fe0f}';
+    let seen = |key: &str| key.chars().filter(|c| *c != VARIATION_SELECTOR).collect::<Vec<_>>();
     one == other || seen(one) == seen(other)
 }
 
 impl Rules for React {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: PINS_REACTIONS,
         long: false,
         frees_space: false,
@@ -71,16 +71,16 @@ impl Rules for React {
         check_key(&self.key)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.room_in_path(&self.room)?;
-        let message = read.message_in_path(&found, &self.room, self.seq)?;
-        read.check_inside(&context.who, &self.room, &found)?;
+        let found = read.require_room(&self.room)?;
+        let message = read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(&context.caller, &self.room, &found)?;
         if self.there {
-            blocks::check_direct(&read, &context.who, &found)?;
+            blocks::check_direct(&read, &context.caller, &found)?;
         }
         context.check_conditions(Some(message.rev))?;
-        let (room, seq, user) = (found.room, self.seq, context.who.id);
+        let (room, seq, user) = (found.room, self.seq, context.caller.id);
         if message.text.is_none() {
             return Err(Refusal::EditOfRedacted { room: self.room, seq }.into());
         }
@@ -89,7 +89,7 @@ impl Rules for React {
         let mut mine = read.row(own)?.unwrap_or_default();
         let is_mine = mine.keys.iter().position(|key| is_same(key, &self.key));
         if is_mine.is_some() == self.there {
-            return Ok(Done::new(Changed));
+            return Ok(Applied::new(Changed));
         }
         let place = counts.keys.iter().position(|(key, _)| is_same(key, &self.key));
         let (key, count) = if let Some(is_mine) = is_mine {
@@ -114,7 +114,7 @@ impl Rules for React {
             };
             counts.keys[place].1 += 1;
             if mine.keys.is_empty() {
-                mine.user.clone_from(&context.who.name);
+                mine.user.clone_from(&context.caller.name);
             }
             mine.keys.push(counts.keys[place].0.clone());
             counts.keys[place].clone()
@@ -127,8 +127,8 @@ impl Rules for React {
             true => context.delete(own),
             false => context.put(own, &mine),
         }
-        let (user, there) = (context.who.name.clone(), self.there);
-        context.tell_and_record(
+        let (user, there) = (context.caller.name.clone(), self.there);
+        context.emit_and_record(
             room,
             EventBody::Reaction {
                 seq,
@@ -138,7 +138,7 @@ impl Rules for React {
                 there,
             },
         )?;
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -156,7 +156,7 @@ pub struct Reactions {
     /// All reactions to the message, regardless of the page.
     pub reactions: Vec<Reaction>,
     /// One page of the users, ordered by user id.
-    pub users: Listed<Reactor, UserId>,
+    pub users: ListPage<Reactor, UserId>,
 }
 
 /// One reaction to a message, as a reader sees it.
@@ -174,7 +174,7 @@ pub struct Reactor {
     pub keys: Vec<String>,
 }
 
-impl Ask for ListReactions {
+impl TypedQuery for ListReactions {
     type Answer = Reactions;
 
     fn may_take_long(&self) -> bool {
@@ -186,27 +186,27 @@ impl Ask for ListReactions {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Reactions, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.message_in_path(&found, &self.room, self.seq)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Reactions, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
         let (room, seq) = (found.room, self.seq);
         let after = self
             .after
             .map(|user| at::Reacted { room, seq, user }.encode(read.space));
         let reactor = |key: &[u8], value: &[u8]| {
-            let at::Reacted { user: id, .. } = Place::decode(key)?;
-            let ReactedRow { user, keys } = ReactedRow::from_bytes(value)?;
+            let at::Reacted { user: id, .. } = RowKey::decode(key)?;
+            let UserReactionsRow { user, keys } = UserReactionsRow::from_bytes(value)?;
             // Use the current name, or the stored one if the user was deleted.
             let user = read.row(at::User { user: id })?.map_or(user, |row| row.name);
             Ok(Some((id, Reactor { user, keys })))
         };
-        let group = Group::of::<at::Reacted>((room, seq));
-        let Listed { items, next } = list(read, group, after, self.limit, reactor, |(id, _)| *id)?;
+        let group = KeyGroup::of::<at::Reacted>((room, seq));
+        let ListPage { items, next } = list(read, group, after, self.limit, reactor, |(id, _)| *id)?;
         let items = items.into_iter().map(|(_, reactor)| reactor).collect();
         Ok(Reactions {
-            reactions: shown(read, room, seq, who.id)?,
-            users: Listed { items, next },
+            reactions: render(read, room, seq, who.id)?,
+            users: ListPage { items, next },
         })
     }
 }
@@ -217,10 +217,15 @@ pub fn on_page(page: &StoredPage<'_>, seq: Seq) -> Result<Vec<Reaction>, Fatal> 
         view: page.view,
         space: page.space,
     };
-    shown(&read, page.room, seq, page.reader())
+    render(&read, page.room, seq, page.reader())
 }
 
-fn shown<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq, user: UserId) -> Result<Vec<Reaction>, Fatal> {
+fn render<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    user: UserId,
+) -> Result<Vec<Reaction>, Fatal> {
     let Some(ReactionsRow { keys }) = read.row(at::Reactions { room, seq })? else {
         return Ok(Vec::new());
     };
@@ -251,7 +256,7 @@ mod tests {
             keys: vec![("tea".to_owned(), 300)],
         };
         assert_eq!(hex(counts.to_bytes()), "2a010103746561fb2c01");
-        let mine = ReactedRow {
+        let mine = UserReactionsRow {
             user: "ada".to_owned(),
             keys: vec!["tea".to_owned()],
         };

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use crate::command::Caller;
 use crate::entity::{Message, Role, RoomKind, UserRole};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Stop};
 use crate::rows::{
@@ -24,7 +24,7 @@ pub(crate) struct Reader<'a, V: View + ?Sized> {
 
 /// The authenticated caller: an existing user, or root.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Who {
+pub(crate) struct AuthenticatedCaller {
     pub(crate) id: UserId,
     pub(crate) name: String,
     /// The session of the request, if the caller used a session token.
@@ -33,19 +33,19 @@ pub(crate) struct Who {
     /// The time of the request, on the replicated clock.
     pub(crate) now_ms: u64,
     /// Set if the caller got access to a room only by being an admin. The audit records this.
-    pub(crate) was_admin: Cell<bool>,
+    pub(crate) used_admin_access: Cell<bool>,
 }
 
 /// A user, found by a current or former name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Named {
+pub(crate) struct ResolvedUser {
     pub(crate) id: UserId,
     /// The user's current name, under which rooms list their members.
     pub(crate) name: String,
     pub(crate) role: UserRole,
 }
 
-impl Who {
+impl AuthenticatedCaller {
     /// Creates a caller without a session.
     pub(crate) fn new(id: UserId, name: String) -> Self {
         Self {
@@ -54,7 +54,7 @@ impl Who {
             session: None,
             role: UserRole::User,
             now_ms: 0,
-            was_admin: Cell::new(false),
+            used_admin_access: Cell::new(false),
         }
     }
 
@@ -77,13 +77,13 @@ impl Who {
     pub(crate) fn check_bus(&self) -> Result<(), Stop> {
         match self.may_use_bus() {
             true => Ok(()),
-            false => Err(Refusal::NoService.into()),
+            false => Err(Refusal::BusForbidden.into()),
         }
     }
 }
 
 impl<V: View + ?Sized> Reader<'_, V> {
-    pub(crate) fn row<'k, K: Place<'k>>(&self, key: K) -> Result<Option<K::Row>, Fatal> {
+    pub(crate) fn row<'k, K: RowKey<'k>>(&self, key: K) -> Result<Option<K::Row>, Fatal> {
         let mut row = None;
         self.view.look(&key.encode(self.space), &mut |value| {
             row = Some(K::Row::from_bytes(value)?);
@@ -93,7 +93,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Reads a row that must exist because another row refers to it. A missing row means that the state is corrupt.
-    pub(crate) fn must<'k, K: Place<'k>>(&self, key: K) -> Result<K::Row, Fatal> {
+    pub(crate) fn require<'k, K: RowKey<'k>>(&self, key: K) -> Result<K::Row, Fatal> {
         self.row(key)?
             .ok_or_else(|| Fatal::Corrupt(format!("{key:?} is missing")))
     }
@@ -109,21 +109,21 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Finds a user by their current name or a former one.
-    pub(crate) fn user_named(&self, name: &str) -> Result<Option<Named>, Fatal> {
+    pub(crate) fn user_named(&self, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
         let Some(row) = self.row(at::UserName { name })? else {
             return Ok(None);
         };
         let id = row.user;
         if row.former.0 {
             let UserRow { name, role, .. } = self.user(id)?;
-            return Ok(Some(Named { id, name, role: role.0 }));
+            return Ok(Some(ResolvedUser { id, name, role: role.0 }));
         }
         let (name, role) = (name.to_owned(), row.role.0);
-        Ok(Some(Named { id, name, role }))
+        Ok(Some(ResolvedUser { id, name, role }))
     }
 
     pub(crate) fn user(&self, user: UserId) -> Result<UserRow, Fatal> {
-        self.must(at::User { user })
+        self.require(at::User { user })
     }
 
     pub(crate) fn room_named(&self, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
@@ -131,11 +131,11 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     pub(crate) fn room(&self, room: RoomId) -> Result<RoomRow, Fatal> {
-        self.must(at::Room { room })
+        self.require(at::Room { room })
     }
 
     pub(crate) fn tail(&self, room: RoomId) -> Result<RoomTailRow, Fatal> {
-        self.must(at::RoomTail { room })
+        self.require(at::RoomTail { room })
     }
 
     /// Returns the user's membership. Ignores a row left behind by an earlier user with the same name.
@@ -145,18 +145,18 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Authenticates the caller at a time of the replicated clock. An unknown user is refused as unauthenticated.
-    pub(crate) fn who(&self, caller: &Caller, now_ms: u64) -> Result<Who, Stop> {
+    pub(crate) fn authenticate(&self, caller: &Caller, now_ms: u64) -> Result<AuthenticatedCaller, Stop> {
         match caller {
-            Caller::Root => Ok(Who {
+            Caller::Root => Ok(AuthenticatedCaller {
                 now_ms,
-                ..Who::new(UserId::ROOT, names::ROOT.to_owned())
+                ..AuthenticatedCaller::new(UserId::ROOT, names::ROOT.to_owned())
             }),
-            Caller::Session(token) => self.signed_in(*token, now_ms),
+            Caller::Session(token) => self.authenticate_session(*token, now_ms),
             Caller::User(name) => match self.user_named(name)? {
-                Some(Named { id, name, role }) => Ok(Who {
+                Some(ResolvedUser { id, name, role }) => Ok(AuthenticatedCaller {
                     role,
                     now_ms,
-                    ..Who::new(id, name)
+                    ..AuthenticatedCaller::new(id, name)
                 }),
                 None => Err(Refusal::UnknownCaller { user: name.clone() }.into()),
             },
@@ -164,25 +164,25 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Authenticates a caller by session token.
-    fn signed_in(&self, token: TokenHash, now_ms: u64) -> Result<Who, Stop> {
+    fn authenticate_session(&self, token: TokenHash, now_ms: u64) -> Result<AuthenticatedCaller, Stop> {
         let row: Option<SessionRow> = self.row(at::Session { token })?;
         let Some(session) = row.filter(|session| session.expires_ms > now_ms) else {
             return Err(Refusal::NoSession.into());
         };
         // The user exists, because deleting a user ends their sessions.
         let user = self.user(session.user)?;
-        Ok(Who {
+        Ok(AuthenticatedCaller {
             id: session.user,
             name: user.name,
             session: Some((token, session.began)),
             role: user.role.0,
             now_ms,
-            was_admin: Cell::new(false),
+            used_admin_access: Cell::new(false),
         })
     }
 
     /// Returns the message that a request names, or refuses with 404.
-    pub(crate) fn message_in_path(&self, room: &RoomNameRow, name: &str, seq: Seq) -> Result<MessageRow, Stop> {
+    pub(crate) fn require_message(&self, room: &RoomNameRow, name: &str, seq: Seq) -> Result<MessageRow, Stop> {
         let row = self.row(at::Message { room: room.room, seq })?;
         let room = || name.to_owned();
         Ok(row.ok_or_else(|| Refusal::NoMessage { room: room(), seq })?)
@@ -214,7 +214,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
             since: row.served,
         }
         .encode(self.space);
-        let to = Group::of::<at::Waiter>(lock).range(self.space).end;
+        let to = KeyGroup::of::<at::Waiter>(lock).range(self.space).end;
         let queue = self.view.scan(&from, &to, false, limit)?;
         let decoded = queue
             .iter()
@@ -223,14 +223,14 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Returns the user that a request names, or refuses with 404.
-    pub(crate) fn user_in_path(&self, name: &str) -> Result<Named, Stop> {
+    pub(crate) fn require_user(&self, name: &str) -> Result<ResolvedUser, Stop> {
         Ok(self
             .user_named(name)?
             .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
     }
 
     /// Returns the room that a request names, or refuses with 404.
-    pub(crate) fn room_in_path(&self, name: &str) -> Result<RoomNameRow, Stop> {
+    pub(crate) fn require_room(&self, name: &str) -> Result<RoomNameRow, Stop> {
         Ok(self
             .room_named(name)?
             .ok_or_else(|| Refusal::NoRoom { room: name.to_owned() })?)
@@ -238,7 +238,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
     /// every check.
-    pub(crate) fn role(&self, who: &Who, room: RoomId) -> Result<Option<Role>, Fatal> {
+    pub(crate) fn role(&self, who: &AuthenticatedCaller, room: RoomId) -> Result<Option<Role>, Fatal> {
         if who.is_admin() {
             return Ok(Some(Role::Owner));
         }
@@ -247,14 +247,19 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
     /// public.
-    pub(crate) fn check_inside(&self, who: &Who, name: &str, room: &RoomNameRow) -> Result<(), Stop> {
+    pub(crate) fn check_room_access(
+        &self,
+        who: &AuthenticatedCaller,
+        name: &str,
+        room: &RoomNameRow,
+    ) -> Result<(), Stop> {
         bans::check(self, who, name, room)?;
         if room.kind == RoomKind::Public {
             return Ok(());
         }
         if who.is_admin() {
             let is_in = !who.is_root() && self.member(room.room, who.id, &who.name)?.is_some();
-            who.was_admin.set(who.was_admin.get() || !is_in);
+            who.used_admin_access.set(who.used_admin_access.get() || !is_in);
             return Ok(());
         }
         if self.role(who, room.room)?.is_some() {
@@ -283,11 +288,11 @@ mod tests {
             joined_seq: Seq(0),
             rev: Revision(1),
             muted: Since(false),
-            joined: Since(Revision(0)),
+            joined_rev: Since(Revision(0)),
             read: Since(Seq(0)),
             read_count: Since(0),
             delivered: Since(Seq(0)),
-            receipt: Since(Revision(0)),
+            receipt_rev: Since(Revision(0)),
         };
         let mut memory = Memory::new();
         let key = at::Member { room, user: "a" }.encode(space);

@@ -6,46 +6,46 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::codec::Since;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::limits::ROOMS_READ_MAX;
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::limits::RECEIPT_ROOMS_MAX;
 use crate::overview::check_has_feed;
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
-use crate::read::{Reader, Who};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::{MemberRow, RoomTailRow, Row, Speaker, UserRoomRow};
+use crate::rows::{MemberRow, RecentSender, RoomTailRow, Row, UserRoomRow};
 use crate::version::RECEIPTS;
 use crate::view::View;
 use crate::{bans, mentions, names};
 
 /// In rooms with more members than this, receipts are not sent to the other members' feeds. They can still be queried.
-pub const TOLD_MEMBERS_MAX: u64 = 100;
+pub const RECEIPT_BROADCAST_MEMBERS_MAX: u64 = 100;
 
 /// A member's receipts and unread count in a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Reading {
+pub struct ReadState {
     pub delivered: Seq,
     pub read: Seq,
     /// The number of messages after `read` that count as unread.
     pub unread: u64,
 }
 
-impl Reading {
+impl ReadState {
     pub(crate) fn of(tail: &RoomTailRow, member: &MemberRow) -> Self {
-        let read = match member.joined.0 {
+        let read = match member.joined_rev.0 {
             // The member joined before unread counts existed. All messages from before the counts began count as read.
             Revision(0) => {
-                let old = tail.uncounted.0.unwrap_or(tail.last_seq);
+                let old = tail.uncounted_through.0.unwrap_or(tail.last_seq);
                 member.read.0.max(member.joined_seq).max(old)
             }
             _ => member.read.0,
         };
         let spoke = tail
-            .speakers
+            .recent_senders
             .0
             .iter()
             .flatten()
@@ -59,7 +59,7 @@ impl Reading {
         Self {
             delivered: member.delivered.0.max(read),
             read,
-            unread: tail.count.0.saturating_sub(read_count.max(tail.gone.0)),
+            unread: tail.count.0.saturating_sub(read_count.max(tail.removed_count.0)),
         }
     }
 }
@@ -83,7 +83,7 @@ pub(crate) fn unread<V: View + ?Sized>(
     tail: &RoomTailRow,
     member: &MemberRow,
 ) -> Result<Unread, Fatal> {
-    let reading = Reading::of(tail, member);
+    let reading = ReadState::of(tail, member);
     let mentions = match reading.read < tail.last_seq {
         true => mentions::count(read, room, member.user, reading.read)?,
         false => 0,
@@ -104,17 +104,17 @@ pub(crate) fn read_by_sender<V: View>(
     sender: UserId,
     tail: &mut RoomTailRow,
 ) -> Result<(), Fatal> {
-    let speakers = &mut tail.speakers.0;
+    let speakers = &mut tail.recent_senders.0;
     let place = speakers.iter().flatten().position(|speaker| speaker.user == sender);
     let end = place.unwrap_or(speakers.len() - 1);
     let last = speakers[end].filter(|_| place.is_none());
     speakers[..=end].rotate_right(1);
-    speakers[0] = Some(Speaker {
+    speakers[0] = Some(RecentSender {
         user: sender,
         seq: tail.last_seq,
         count: tail.count.0,
     });
-    let Some(Speaker { user, seq, count }) = last else {
+    let Some(RecentSender { user, seq, count }) = last else {
         return Ok(());
     };
     let read = context.read();
@@ -151,7 +151,7 @@ pub struct Receipt {
 }
 
 impl Rules for PutReceipts {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: RECEIPTS,
         long: false,
         frees_space: false,
@@ -161,18 +161,18 @@ impl Rules for PutReceipts {
         check(&self.rooms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         for receipt in self.rooms {
             put(context, receipt, self.where_possible)?;
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
 /// Validates the receipts without reading the state.
 pub fn check(rooms: &[Receipt]) -> Result<(), Rejection> {
-    if rooms.len() > ROOMS_READ_MAX {
-        let detail = format!("a request may have receipts for at most {ROOMS_READ_MAX} rooms");
+    if rooms.len() > RECEIPT_ROOMS_MAX {
+        let detail = format!("a request may have receipts for at most {RECEIPT_ROOMS_MAX} rooms");
         return Err(Rejection::new(Code::TooLarge, detail));
     }
     rooms.iter().try_for_each(|receipt| {
@@ -187,7 +187,7 @@ pub fn check(rooms: &[Receipt]) -> Result<(), Rejection> {
 }
 
 fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: bool) -> Result<(), Stop> {
-    let (read, who) = (context.read(), &context.who);
+    let (read, who) = (context.read(), &context.caller);
     let found = match read.room_named(&receipt.room)? {
         Some(found) => found,
         None if where_possible => return Ok(()),
@@ -212,7 +212,7 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
         }
         .into());
     }
-    let now = Reading::of(&tail, &member);
+    let now = ReadState::of(&tail, &member);
     let (to, delivered) = (receipt.read.unwrap_or_default(), receipt.delivered.unwrap_or_default());
     if to <= now.read && delivered <= now.delivered {
         return Ok(());
@@ -224,9 +224,9 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     if delivered > now.delivered {
         member.delivered = Since(delivered);
     }
-    member.receipt = Since(context.rev);
-    tail.told = Since(context.rev);
-    let (user, name) = (context.who.id, context.who.name.clone());
+    member.receipt_rev = Since(context.rev);
+    tail.feed_rev = Since(context.rev);
+    let (user, name) = (context.caller.id, context.caller.name.clone());
     context.put(at::Member { room, user: &name }, &member);
     context.put(at::RoomTail { room }, &tail);
     context.touch(Touched::Receipt { room, user });
@@ -239,24 +239,24 @@ fn count_at<V: View>(context: &Context<'_, V>, room: RoomId, tail: &RoomTailRow,
         return Ok(tail.count.0);
     }
     if seq < tail.first_seq {
-        return Ok(tail.gone.0);
+        return Ok(tail.removed_count.0);
     }
-    let message = context.read_once(at::Message { room, seq })?;
+    let message = context.read_uncached(at::Message { room, seq })?;
     let message = message.ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
     Ok(message.count.0)
 }
 
 /// How far a member has read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MemberReading {
+pub struct MemberReceipts {
     pub user: String,
     pub delivered: Seq,
     pub read: Seq,
 }
 
-impl MemberReading {
+impl MemberReceipts {
     pub(crate) fn of(user: String, tail: &RoomTailRow, member: &MemberRow) -> Self {
-        let Reading { delivered, read, .. } = Reading::of(tail, member);
+        let ReadState { delivered, read, .. } = ReadState::of(tail, member);
         Self { user, delivered, read }
     }
 }
@@ -269,8 +269,8 @@ pub struct ListReceipts {
     pub limit: u32,
 }
 
-impl Ask for ListReceipts {
-    type Answer = Listed<MemberReading>;
+impl TypedQuery for ListReceipts {
+    type Answer = ListPage<MemberReceipts>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -281,9 +281,9 @@ impl Ask for ListReceipts {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let tail = read.tail(room)?;
         let after = self
@@ -291,11 +291,11 @@ impl Ask for ListReceipts {
             .as_deref()
             .map(|user| at::Member { room, user }.encode(read.space));
         let member = |key: &[u8], value: &[u8]| {
-            let at::Member { user, .. } = Place::decode(key)?;
+            let at::Member { user, .. } = RowKey::decode(key)?;
             let member = MemberRow::from_bytes(value)?;
-            Ok(Some(MemberReading::of(user.to_owned(), &tail, &member)))
+            Ok(Some(MemberReceipts::of(user.to_owned(), &tail, &member)))
         };
-        let group = Group::of::<at::Member>(room);
+        let group = KeyGroup::of::<at::Member>(room);
         Ok(list(read, group, after, self.limit, member, |last| last.user.clone())?)
     }
 }
@@ -316,7 +316,7 @@ pub struct MessageStatus {
     pub read: u64,
 }
 
-impl Ask for GetStatus {
+impl TypedQuery for GetStatus {
     type Answer = MessageStatus;
 
     fn may_take_long(&self) -> bool {
@@ -327,12 +327,12 @@ impl Ask for GetStatus {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<MessageStatus, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        let message = read.message_in_path(&found, &self.room, self.seq)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<MessageStatus, Stop> {
+        let found = read.require_room(&self.room)?;
+        let message = read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
         let tail = read.tail(found.room)?;
-        let range = Group::of::<at::Member>(found.room).range(read.space);
+        let range = KeyGroup::of::<at::Member>(found.room).range(read.space);
         let mut status = MessageStatus {
             members: 0,
             delivered: 0,
@@ -342,7 +342,7 @@ impl Ask for GetStatus {
             .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
                 let member = MemberRow::from_bytes(value)?;
                 if member.user != message.sender {
-                    let reading = Reading::of(&tail, &member);
+                    let reading = ReadState::of(&tail, &member);
                     status.members += 1;
                     status.delivered += u64::from(reading.delivered >= self.seq);
                     status.read += u64::from(reading.read >= self.seq);
@@ -358,7 +358,7 @@ impl Ask for GetStatus {
 pub struct GetUnread;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct AllUnread {
+pub struct UnreadTotals {
     /// The number of unmuted rooms with unread messages.
     pub rooms: u64,
     /// The number of unread messages in unmuted rooms.
@@ -367,8 +367,8 @@ pub struct AllUnread {
     pub mentions: u64,
 }
 
-impl Ask for GetUnread {
-    type Answer = AllUnread;
+impl TypedQuery for GetUnread {
+    type Answer = UnreadTotals;
 
     fn may_take_long(&self) -> bool {
         true
@@ -378,16 +378,16 @@ impl Ask for GetUnread {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<AllUnread, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<UnreadTotals, Stop> {
         check_has_feed(read, who)?;
-        let range = Group::of::<at::UserRoom>(who.id).range(read.space);
+        let range = KeyGroup::of::<at::UserRoom>(who.id).range(read.space);
         let mut rooms = Vec::new();
         read.view
             .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
                 rooms.push(UserRoomRow::from_bytes(value)?.room);
                 Ok(())
             })?;
-        let mut all = AllUnread::default();
+        let mut all = UnreadTotals::default();
         for room in rooms {
             let Some((member, unread)) = unread_of(read, who, room)? else {
                 continue;
@@ -405,7 +405,7 @@ impl Ask for GetUnread {
 /// Returns the caller's membership and unread counts. `None` if the room was deleted or the caller is not a member.
 fn unread_of<V: View + ?Sized>(
     read: &Reader<'_, V>,
-    who: &Who,
+    who: &AuthenticatedCaller,
     room: RoomId,
 ) -> Result<Option<(MemberRow, Unread)>, Fatal> {
     let (Some(tail), Some(member)) = (read.row(at::RoomTail { room })?, read.member(room, who.id, &who.name)?) else {

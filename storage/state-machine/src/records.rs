@@ -7,15 +7,15 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits, timers};
-use crate::changes::{self, Named};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules, timers};
+use crate::changes::{self, NamedObject};
 use crate::ids::Revision;
-use crate::keys::{Expiring, Group, Place, at, joined, parted};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::{Decided, Row};
+use crate::rows::{Row, StoredResult};
 use crate::ttl::Ttl;
 use crate::version::BUS;
 use crate::view::View;
@@ -27,7 +27,7 @@ pub const VALUE_BYTES_MAX: usize = user_data::VALUE_BYTES_MAX;
 /// A page ends with the record that brings its values above this. Parsed JSON takes many times the memory of its text.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 /// A page reads this many records at a time, so that it reads few beyond its byte limit.
-const READ_AT_ONCE: u32 = 32;
+const READ_BATCH: u32 = 32;
 pub const TTL_MS_MIN: u64 = 100;
 /// A year.
 pub const TTL_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1000;
@@ -58,8 +58,8 @@ pub struct RecordTimerRow {
 
 impl RecordRow {
     /// Converts the row to a record. `None` if it has expired.
-    fn shown(self, collection: &str, key: &str, now_ms: u64) -> Option<Record> {
-        let lives = self.ttl.is_none_or(|ttl| !ttl.is_over(now_ms));
+    fn into_record(self, collection: &str, key: &str, now_ms: u64) -> Option<Record> {
+        let lives = self.ttl.is_none_or(|ttl| !ttl.is_expired(now_ms));
         lives.then(|| Record {
             collection: collection.to_owned(),
             key: key.to_owned(),
@@ -92,7 +92,7 @@ pub struct PutRecord {
 }
 
 impl Rules for PutRecord {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: false,
@@ -111,8 +111,8 @@ impl Rules for PutRecord {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Record>, Stop> {
-        context.who.check_bus()?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Record>, Stop> {
+        context.caller.check_bus()?;
         let Self {
             collection,
             key,
@@ -124,7 +124,7 @@ impl Rules for PutRecord {
         if let Some(before) = &before {
             unset_timer(context, before.rev, before.ttl);
         }
-        let before = before.and_then(|row| row.shown(&collection, &key, now_ms));
+        let before = before.and_then(|row| row.into_record(&collection, &key, now_ms));
         context.check_conditions(before.map(|record| record.rev))?;
         let ttl = ttl_ms.map(|ttl_ms| Ttl::from_now(now_ms, ttl_ms));
         let row = RecordRow { rev, ttl, value };
@@ -133,8 +133,8 @@ impl Rules for PutRecord {
             context.put(at::RecordTimer { rev }, &RecordTimerRow { name, expires_ms });
             timers::set(context, expires_ms, Expiring::Record(rev))?;
         }
-        tell(context, &collection, &key)?;
-        Ok(Done::new(Record {
+        record_change(context, &collection, &key)?;
+        Ok(Applied::new(Record {
             collection,
             key,
             value: row.value,
@@ -144,16 +144,16 @@ impl Rules for PutRecord {
     }
 }
 
-impl Again for PutRecord {
-    fn keep(record: &Record, _now_ms: u64) -> Decided {
-        Decided::RecordPut {
+impl Idempotent for PutRecord {
+    fn to_record(record: &Record, _now_ms: u64) -> StoredResult {
+        StoredResult::RecordPut {
             rev: record.rev,
             ttl: record.ttl,
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<Record, Stop> {
-        let Decided::RecordPut { rev, ttl } = kept else {
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<Record, Stop> {
+        let StoredResult::RecordPut { rev, ttl } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
         Ok(Record {
@@ -173,7 +173,7 @@ pub struct DeleteRecord {
 }
 
 impl Rules for DeleteRecord {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -183,13 +183,13 @@ impl Rules for DeleteRecord {
         check_path(&self.collection, &self.key)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        context.who.check_bus()?;
-        let record = in_path(&context.read(), &self.collection, &self.key, context.now_ms())?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        context.caller.check_bus()?;
+        let record = require(&context.read(), &self.collection, &self.key, context.now_ms())?;
         context.check_conditions(Some(record.rev))?;
         unset_timer(context, record.rev, record.ttl);
         remove(context, &self.collection, &self.key)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -199,7 +199,7 @@ pub struct GetRecord {
     pub key: String,
 }
 
-impl Ask for GetRecord {
+impl TypedQuery for GetRecord {
     type Answer = Record;
 
     fn may_take_long(&self) -> bool {
@@ -210,10 +210,10 @@ impl Ask for GetRecord {
         check_path(&self.collection, &self.key)
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Record, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Record, Stop> {
         // Check access before the lookup, so that a 404 does not reveal which keys exist.
         who.check_bus()?;
-        in_path(read, &self.collection, &self.key, system.elapsed_ms)
+        require(read, &self.collection, &self.key, system.elapsed_ms)
     }
 }
 
@@ -228,8 +228,8 @@ pub struct ListRecords {
     pub limit: u32,
 }
 
-impl Ask for ListRecords {
-    type Answer = Listed<Record>;
+impl TypedQuery for ListRecords {
+    type Answer = ListPage<Record>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -244,12 +244,12 @@ impl Ask for ListRecords {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Listed<Record>, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<ListPage<Record>, Stop> {
         who.check_bus()?;
-        let group = Group::beginning::<at::Record>(&joined(&self.collection, &self.prefix));
+        let group = KeyGroup::with_text_prefix::<at::Record>(&joined(&self.collection, &self.prefix));
         let record = |place: &[u8], value: &[u8]| {
-            let (collection, key) = parted(at::Record::decode(place)?.name)?;
-            Ok(RecordRow::from_bytes(value)?.shown(collection, key, system.elapsed_ms))
+            let (collection, key) = split_joined(at::Record::decode(place)?.name)?;
+            Ok(RecordRow::from_bytes(value)?.into_record(collection, key, system.elapsed_ms))
         };
         let (mut items, mut next, mut bytes) = (Vec::new(), self.after.clone(), 0);
         loop {
@@ -257,19 +257,19 @@ impl Ask for ListRecords {
                 let name = &joined(&self.collection, &key);
                 at::Record { name }.encode(read.space)
             });
-            let limit = READ_AT_ONCE.min(self.limit - items.len() as u32);
+            let limit = READ_BATCH.min(self.limit - items.len() as u32);
             let part = list(read, group.clone(), after, limit, record, |last| last.key.clone())?;
             for record in part.items {
                 if bytes >= PAGE_BYTES_MAX {
                     let next = items.last().map(|last: &Record| last.key.clone());
-                    return Ok(Listed { items, next });
+                    return Ok(ListPage { items, next });
                 }
                 bytes += record.value.len();
                 items.push(record);
             }
             next = part.next;
             if next.is_none() || items.len() == self.limit as usize {
-                return Ok(Listed { items, next });
+                return Ok(ListPage { items, next });
             }
         }
     }
@@ -284,19 +284,19 @@ pub(crate) fn find<V: View + ?Sized>(
 ) -> Result<Option<Record>, Fatal> {
     let name = &joined(collection, key);
     let row = read.row(at::Record { name })?;
-    Ok(row.and_then(|row| row.shown(collection, key, now_ms)))
+    Ok(row.and_then(|row| row.into_record(collection, key, now_ms)))
 }
 
 /// Removes the expired record that was written at revision `rev`.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, rev: Revision) -> Result<(), Stop> {
-    let RecordTimerRow { name, expires_ms } = context.read().must(at::RecordTimer { rev })?;
-    let (collection, key) = parted(&name)?;
+    let RecordTimerRow { name, expires_ms } = context.read().require(at::RecordTimer { rev })?;
+    let (collection, key) = split_joined(&name)?;
     timers::unset(context, expires_ms, Expiring::Record(rev));
     context.delete(at::RecordTimer { rev });
     Ok(remove(context, collection, key)?)
 }
 
-fn in_path<V: View + ?Sized>(read: &Reader<'_, V>, collection: &str, key: &str, now_ms: u64) -> Result<Record, Stop> {
+fn require<V: View + ?Sized>(read: &Reader<'_, V>, collection: &str, key: &str, now_ms: u64) -> Result<Record, Stop> {
     let missing = || Refusal::NoRecord {
         collection: collection.to_owned(),
         key: key.to_owned(),
@@ -314,10 +314,10 @@ fn unset_timer<V: View>(context: &mut Context<'_, V>, rev: Revision, ttl: Option
 fn remove<V: View>(context: &mut Context<'_, V>, collection: &str, key: &str) -> Result<(), Fatal> {
     let name = &joined(collection, key);
     context.delete(at::Record { name });
-    tell(context, collection, key)
+    record_change(context, collection, key)
 }
 
-fn tell<V: View>(context: &mut Context<'_, V>, collection: &str, key: &str) -> Result<(), Fatal> {
+fn record_change<V: View>(context: &mut Context<'_, V>, collection: &str, key: &str) -> Result<(), Fatal> {
     let (collection, key) = (collection.to_owned(), key.to_owned());
-    changes::name(context, Named::Record { collection, key })
+    changes::record_name(context, NamedObject::Record { collection, key })
 }

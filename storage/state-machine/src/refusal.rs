@@ -36,16 +36,16 @@ pub enum Refusal {
     },
     /// The caller's role in the room does not allow the action.
     NotAllowed {
-        rule: RoomRule,
+        rule: RoomAction,
         room: String,
     },
     OnlyRoot {
-        what: RootsOnly,
+        what: PrivilegedAction,
     },
     UserExists {
         user: String,
     },
-    OnlyTheUserHimself {
+    OnlySelfOrAdmin {
         user: String,
     },
     InTooManyRooms {
@@ -188,12 +188,12 @@ pub enum Refusal {
     },
     WrongPasswordToken,
     /// Root is in no room, so it has no feed.
-    NoFeedOfRoot,
+    RootHasNoFeed,
     /// The journal does not reach back to this position.
     PositionGone {
         position: Position,
     },
-    MentionOfStranger {
+    MentionOfNonMember {
         user: String,
         room: String,
     },
@@ -201,7 +201,7 @@ pub enum Refusal {
         seq: Seq,
     },
     /// A reply in a thread may not mention the whole room.
-    ThreadCallsRoom,
+    RoomMentionInThread,
     /// A reply in a thread cannot start another thread.
     ThreadInThread {
         thread: Seq,
@@ -252,7 +252,7 @@ pub enum Refusal {
     NoReport {
         report: Revision,
     },
-    BanIsOver,
+    BanEndsInPast,
     /// Names of this form are reserved for the direct rooms that the server creates.
     ReservedName {
         name: String,
@@ -273,13 +273,13 @@ pub enum Refusal {
     /// A retry cannot be answered, because the entity that the first attempt changed is gone. This refusal is never
     /// stored.
     GoneSince {
-        what: Gone,
+        what: EntityKind,
         rev: Revision,
     },
     NoFile {
         file: FileId,
     },
-    FileOfOthers {
+    FileForbidden {
         file: FileId,
     },
     /// A message or an avatar refers to a file that does not exist, or that the caller may not use.
@@ -314,7 +314,7 @@ pub enum Refusal {
     /// The claim does not begin at the stored notification mark.
     NotClaimed,
     /// The caller may not use the bus.
-    NoService,
+    BusForbidden,
     NoRecord {
         collection: String,
         key: String,
@@ -354,7 +354,7 @@ pub enum Refusal {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub enum Gone {
+pub enum EntityKind {
     User,
     Room,
     Message,
@@ -362,20 +362,20 @@ pub enum Gone {
 
 /// An action in a room that requires a certain role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub enum RoomRule {
+pub enum RoomAction {
     Change,
     Delete,
     Members,
     Edit,
     Redact,
-    CallEverybody,
+    MentionRoom,
     Ban,
     Settings,
 }
 
 /// An action that only root may perform, mostly on behalf of a node. Some are also open to admins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub enum RootsOnly {
+pub enum PrivilegedAction {
     CreateUser,
     SendForOthers,
     RaiseVersion,
@@ -393,8 +393,8 @@ pub enum RootsOnly {
     TrimRoom,
     AdvanceRedactions,
     SeeReports,
-    SayIdentity,
-    KeepAudit,
+    LinkUnprovenIdentity,
+    WriteAudit,
     Notify,
 }
 
@@ -431,11 +431,11 @@ impl Refusal {
             Refusal::Banned { .. } => Code::Banned,
             Refusal::NotAllowed { .. }
             | Refusal::OnlyRoot { .. }
-            | Refusal::OnlyTheUserHimself { .. }
-            | Refusal::NoFeedOfRoot
+            | Refusal::OnlySelfOrAdmin { .. }
+            | Refusal::RootHasNoFeed
             | Refusal::Blocked { .. }
-            | Refusal::FileOfOthers { .. }
-            | Refusal::NoService
+            | Refusal::FileForbidden { .. }
+            | Refusal::BusForbidden
             | Refusal::CandidateOfAnother { .. }
             | Refusal::LockOfAnother { .. } => Code::Forbidden,
             Refusal::UserExists { .. } | Refusal::RoomExists { .. } => Code::AlreadyExists,
@@ -476,11 +476,11 @@ impl Refusal {
             | Refusal::FileInTooManyRooms { .. }
             | Refusal::TooManyForwarded { .. }
             | Refusal::LaterPosition { .. }
-            | Refusal::MentionOfStranger { .. }
+            | Refusal::MentionOfNonMember { .. }
             | Refusal::UnknownThread { .. }
             | Refusal::ThreadInThread { .. }
-            | Refusal::ThreadCallsRoom
-            | Refusal::BanIsOver
+            | Refusal::RoomMentionInThread
+            | Refusal::BanEndsInPast
             | Refusal::NoMessageYet { .. }
             | Refusal::ClientIdUsed { .. } => Code::Invalid,
             Refusal::LockHeld { .. } => Code::LockHeld,
@@ -510,7 +510,7 @@ impl Refusal {
                 format!("message {seq} has reached the limit of {keys_max} different reactions")
             }
             Refusal::NoFile { file } => format!("there is no file {file}"),
-            Refusal::FileOfOthers { file } => {
+            Refusal::FileForbidden { file } => {
                 format!("the file {file} is not attached to any message that you may read")
             }
             Refusal::UnknownFile { file } => format!("there is no file {file} that you may read"),
@@ -531,11 +531,11 @@ impl Refusal {
             }
             Refusal::UploadAgain => "the file was not stored: upload it again with a new Idempotency-Key".to_owned(),
             Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another user an admin first"),
-            Refusal::OnlyTheUserHimself { user } => format!("only \"{user}\", admins and root may do this"),
+            Refusal::OnlySelfOrAdmin { user } => format!("only \"{user}\", admins and root may do this"),
             Refusal::TooManyNames { user, names_max } => {
                 format!("\"{user}\" has reached the limit of {names_max} former names: choose one of those names")
             }
-            Refusal::NoFeedOfRoot => "root has no rooms and no feed: use a user's token or X-Quorate-User".to_owned(),
+            Refusal::RootHasNoFeed => "root has no rooms and no feed: use a user's token or X-Quorate-User".to_owned(),
             Refusal::PositionGone { position } => {
                 format!("the position {position} has expired: load the overview and continue from its position")
             }
@@ -544,7 +544,7 @@ impl Refusal {
             Refusal::TooMuchData { keys_max, bytes_max } => {
                 format!("a user may store at most {keys_max} values and {bytes_max} bytes in total")
             }
-            Refusal::MentionOfStranger { user, room } => {
+            Refusal::MentionOfNonMember { user, room } => {
                 format!("mentions: \"{user}\" is not in the room \"{room}\"")
             }
             Refusal::UnknownThread { seq } => format!("thread: the room has no message {seq}"),
@@ -572,14 +572,14 @@ impl Refusal {
                 format!("a user may have at most {devices_max} devices: remove one first")
             }
             Refusal::NotClaimed => "the claim does not cover the next unclaimed notifications".to_owned(),
-            Refusal::BanIsOver => "until: must be in the future".to_owned(),
+            Refusal::BanEndsInPast => "until: must be in the future".to_owned(),
             Refusal::TooManyBlocked { users_max } => format!("a user may block at most {users_max} users"),
             Refusal::TooManyRedactions { redactions_max } => {
                 format!("the room already has {redactions_max} running bulk redactions: wait until one is done")
             }
             Refusal::NoReport { report } => format!("there is no report {report}"),
             Refusal::ReservedName { name } => format!("names like \"{name}\" are reserved for direct rooms"),
-            Refusal::ThreadCallsRoom => "mentions: a reply in a thread cannot mention the whole room".to_owned(),
+            Refusal::RoomMentionInThread => "mentions: a reply in a thread cannot mention the whole room".to_owned(),
             Refusal::NoThread { room, seq } => format!("message {seq} of \"{room}\" has no thread"),
             Refusal::NoMessageYet { seq, last } => format!("there is no message {seq} yet: the last one is {last}"),
             Refusal::UnknownIdentity => "the token is valid, but no user is linked to its identity".to_owned(),
@@ -590,7 +590,7 @@ impl Refusal {
                 format!("a user may have at most {identities_max} identities")
             }
             Refusal::NoSuchSession { session } => format!("there is no session {session}"),
-            Refusal::NoService => "only admins, root and users with the role \"service\" may do this".to_owned(),
+            Refusal::BusForbidden => "only admins, root and users with the role \"service\" may do this".to_owned(),
             Refusal::NoRecord { collection, key } => format!("the collection \"{collection}\" has no record {key:?}"),
             Refusal::NoInstance { service, instance } => {
                 format!("the service \"{service}\" has no instance \"{instance}\"")
@@ -663,52 +663,54 @@ impl Refusal {
     }
 }
 
-impl RoomRule {
+impl RoomAction {
     fn text(self, room: &str) -> String {
         match self {
-            RoomRule::Change => format!("only owners and moderators may change the room \"{room}\""),
-            RoomRule::Delete => format!("only owners may delete the room \"{room}\""),
-            RoomRule::Members => format!("your role does not allow this membership change in the room \"{room}\""),
-            RoomRule::Edit => format!("you may edit only your own messages in the room \"{room}\""),
-            RoomRule::Redact => {
+            RoomAction::Change => format!("only owners and moderators may change the room \"{room}\""),
+            RoomAction::Delete => format!("only owners may delete the room \"{room}\""),
+            RoomAction::Members => format!("your role does not allow this membership change in the room \"{room}\""),
+            RoomAction::Edit => format!("you may edit only your own messages in the room \"{room}\""),
+            RoomAction::Redact => {
                 format!("only the sender, owners and moderators may redact messages in the room \"{room}\"")
             }
-            RoomRule::CallEverybody => {
+            RoomAction::MentionRoom => {
                 format!("only owners and moderators may mention everybody in the room \"{room}\"")
             }
-            RoomRule::Ban => {
+            RoomAction::Ban => {
                 format!("only owners and moderators may manage bans in the room \"{room}\", and they cannot be banned")
             }
-            RoomRule::Settings => {
+            RoomAction::Settings => {
                 format!("only owners may change the join and retention settings of the room \"{room}\"")
             }
         }
     }
 }
 
-impl RootsOnly {
+impl PrivilegedAction {
     fn text(self) -> &'static str {
         match self {
-            RootsOnly::CreateUser => "only admins and root may create users",
-            RootsOnly::SendForOthers => "only admins and root may set the sender or the time of a message",
-            RootsOnly::RaiseVersion => "only root may raise the cluster version",
-            RootsOnly::SignIn => "only a node may sign users in",
-            RootsOnly::AbandonLock => "only a node may abandon a lock request",
-            RootsOnly::DropWaiters => "only root may drop the lock waiters of a node",
-            RootsOnly::Sweep => "only root may remove expired data",
-            RootsOnly::ReadCredentials => "only a node may verify credentials",
-            RootsOnly::TrimJournal => "only root may trim the journal",
-            RootsOnly::KeepPlace => "only root may follow the journal or store a cursor in it",
-            RootsOnly::GiveRoles => "only admins and root may assign roles",
-            RootsOnly::ListAllRooms => "only admins and root may list all rooms",
-            RootsOnly::OpenSession => "only admins and root may sign other users in",
-            RootsOnly::AllowPassword => "only admins and root may issue password reset tokens",
-            RootsOnly::TrimRoom => "only the leader may remove messages that exceed the retention limit",
-            RootsOnly::AdvanceRedactions => "only the leader may record the progress of a bulk redaction",
-            RootsOnly::SeeReports => "only admins and root may view or close reports",
-            RootsOnly::SayIdentity => "only admins and root may link an identity without a token that proves it",
-            RootsOnly::KeepAudit => "only a node may write to the audit",
-            RootsOnly::Notify => "only a node may send notifications",
+            PrivilegedAction::CreateUser => "only admins and root may create users",
+            PrivilegedAction::SendForOthers => "only admins and root may set the sender or the time of a message",
+            PrivilegedAction::RaiseVersion => "only root may raise the cluster version",
+            PrivilegedAction::SignIn => "only a node may sign users in",
+            PrivilegedAction::AbandonLock => "only a node may abandon a lock request",
+            PrivilegedAction::DropWaiters => "only root may drop the lock waiters of a node",
+            PrivilegedAction::Sweep => "only root may remove expired data",
+            PrivilegedAction::ReadCredentials => "only a node may verify credentials",
+            PrivilegedAction::TrimJournal => "only root may trim the journal",
+            PrivilegedAction::KeepPlace => "only root may follow the journal or store a cursor in it",
+            PrivilegedAction::GiveRoles => "only admins and root may assign roles",
+            PrivilegedAction::ListAllRooms => "only admins and root may list all rooms",
+            PrivilegedAction::OpenSession => "only admins and root may sign other users in",
+            PrivilegedAction::AllowPassword => "only admins and root may issue password reset tokens",
+            PrivilegedAction::TrimRoom => "only the leader may remove messages that exceed the retention limit",
+            PrivilegedAction::AdvanceRedactions => "only the leader may record the progress of a bulk redaction",
+            PrivilegedAction::SeeReports => "only admins and root may view or close reports",
+            PrivilegedAction::LinkUnprovenIdentity => {
+                "only admins and root may link an identity without a token that proves it"
+            }
+            PrivilegedAction::WriteAudit => "only a node may write to the audit",
+            PrivilegedAction::Notify => "only a node may send notifications",
         }
     }
 }

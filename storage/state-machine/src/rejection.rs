@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::refusal::{Refusal, RootsOnly};
+use crate::refusal::{PrivilegedAction, Refusal};
 
 /// A refusal as the caller receives it. The log determines it, so it is the same on every replica. It changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
@@ -88,8 +88,8 @@ impl From<Refusal> for Stop {
     }
 }
 
-impl From<RootsOnly> for Stop {
-    fn from(what: RootsOnly) -> Self {
+impl From<PrivilegedAction> for Stop {
+    fn from(what: PrivilegedAction) -> Self {
         Stop::Refused(Refusal::OnlyRoot { what })
     }
 }
@@ -101,7 +101,7 @@ impl From<Fatal> for Stop {
 }
 
 /// Moves a refusal into the inner result, so that `?` propagates only fatal errors.
-pub(crate) fn settle<T>(result: Result<T, Stop>) -> Result<Result<T, Refusal>, Fatal> {
+pub(crate) fn split_fatal<T>(result: Result<T, Stop>) -> Result<Result<T, Refusal>, Fatal> {
     match result {
         Ok(value) => Ok(Ok(value)),
         Err(Stop::Refused(refusal)) => Ok(Err(refusal)),

@@ -2,13 +2,13 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Deleted, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
 use crate::entity::Message;
 use crate::ids::{Revision, RoomId, Seq};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
-use crate::refusal::{Refusal, RootsOnly};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::Row;
 use crate::version::MODERATION;
@@ -39,7 +39,7 @@ pub struct ReportMessage {
 }
 
 impl Rules for ReportMessage {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: false,
@@ -50,25 +50,25 @@ impl Rules for ReportMessage {
         fields::reason(&self.reason)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let Self {
             room: room_name,
             seq,
             reason,
         } = self;
         let read = context.read();
-        let found = read.room_in_path(&room_name)?;
-        let message = read.message_in_path(&found, &room_name, seq)?;
-        read.check_inside(&context.who, &room_name, &found)?;
+        let found = read.require_room(&room_name)?;
+        let message = read.require_message(&found, &room_name, seq)?;
+        read.check_room_access(&context.caller, &room_name, &found)?;
         context.check_conditions(Some(message.rev))?;
-        let (room, user) = (found.room, context.who.id);
+        let (room, user) = (found.room, context.caller.id);
         let place = at::Reported { room, seq, user };
         if read.row(place)?.is_none() {
             let row = ReportRow {
                 room,
                 room_name,
                 seq,
-                by: context.who.name.clone(),
+                by: context.caller.name.clone(),
                 reason,
                 at_ms: context.wall_ms,
             };
@@ -77,7 +77,7 @@ impl Rules for ReportMessage {
             context.put(at::Report { rev }, &row);
             context.touch(Touched::Report { rev });
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -88,7 +88,7 @@ pub struct CloseReport {
 }
 
 impl Rules for CloseReport {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: false,
         frees_space: true,
@@ -98,10 +98,10 @@ impl Rules for CloseReport {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let rev = self.report;
-        if !context.who.is_admin() {
-            return Err(RootsOnly::SeeReports.into());
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::SeeReports.into());
         }
         if context.read().row(at::Report { rev })?.is_none() {
             return Err(Refusal::NoReport { report: rev }.into());
@@ -109,7 +109,7 @@ impl Rules for CloseReport {
         context.check_conditions(Some(rev))?;
         context.delete(at::Report { rev });
         context.touch(Touched::Report { rev });
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -132,8 +132,8 @@ pub struct Report {
     pub message: Option<Message>,
 }
 
-impl Ask for ListReports {
-    type Answer = Listed<Report, Revision>;
+impl TypedQuery for ListReports {
+    type Answer = ListPage<Report, Revision>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit.saturating_mul(2))
@@ -143,9 +143,9 @@ impl Ask for ListReports {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         if !who.is_admin() {
-            return Err(RootsOnly::SeeReports.into());
+            return Err(PrivilegedAction::SeeReports.into());
         }
         let after = self.after.map(|rev| at::Report { rev }.encode(read.space));
         let report = |key: &[u8], value: &[u8]| {
@@ -168,7 +168,7 @@ impl Ask for ListReports {
                 at_ms,
             }))
         };
-        let group = Group::all::<at::Report>();
+        let group = KeyGroup::all::<at::Report>();
         Ok(list(read, group, after, self.limit, report, |last| last.report)?)
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Context, Done, Rules, Swept, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::command::Patch;
 use crate::entity::Retention;
 use crate::event::EventBody;
@@ -16,10 +16,10 @@ use crate::files;
 use crate::history::search;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
 use crate::journal::Touched;
-use crate::keys::{self, Group, Place, at};
+use crate::keys::{self, KeyGroup, RowKey, at};
 use crate::mentions;
 use crate::read::Reader;
-use crate::refusal::RootsOnly;
+use crate::refusal::PrivilegedAction;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::rows::{FeedRow, MessageRow, RoomTailRow, Row};
 use crate::threads::ThreadRow;
@@ -34,11 +34,11 @@ const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
 const TRIMMED_MAX: u64 = 1000;
 /// The maximum number of feed events that one command checks for removal. Further events about removed messages stay
 /// stored, but are not delivered.
-const EVENTS_FORGOTTEN_MAX: usize = 10_000;
+const EVENTS_REMOVED_MAX: usize = 10_000;
 
 /// Marks a room that has a retention limit, so that the leader need not check all rooms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct ForgetfulRow {}
+pub struct RetentionIndexRow {}
 
 /// The last revision before the first change in an hour of the replicated clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -55,7 +55,7 @@ pub struct RetentionPatch {
 
 impl RetentionPatch {
     /// Applies the patch to `before`. Returns `None` if no limit remains.
-    pub(crate) fn of(self, before: Option<Retention>) -> Option<Retention> {
+    pub(crate) fn apply_to(self, before: Option<Retention>) -> Option<Retention> {
         let mut retention = before.unwrap_or_default();
         patch(&mut retention.age_ms, self.age_ms);
         patch(&mut retention.messages, self.messages);
@@ -76,15 +76,15 @@ pub fn check(retention: &RetentionPatch) -> Result<(), Rejection> {
 }
 
 /// Adds the room to the index of rooms with a retention limit, or removes it.
-pub(crate) fn note<V: View>(context: &mut Context<'_, V>, room: RoomId, retention: Option<Retention>) {
+pub(crate) fn update_index<V: View>(context: &mut Context<'_, V>, room: RoomId, retention: Option<Retention>) {
     match retention {
-        Some(_) => context.put(at::Forgetful { room }, &ForgetfulRow {}),
+        Some(_) => context.put(at::Forgetful { room }, &RetentionIndexRow {}),
         None => context.delete(at::Forgetful { room }),
     }
 }
 
 /// Writes an `HourRow` if this change is the first in its hour. `was_ms` is the time of the previous change.
-pub(crate) fn note_hour<V: View>(
+pub(crate) fn record_hour<V: View>(
     state: &mut crate::view::Overlay<V>,
     space: SpaceId,
     was_ms: u64,
@@ -134,12 +134,12 @@ fn first_kept<V: View + ?Sized>(
             first = first.max(search(read, room, tail, |head| head.created_rev > old)?);
         }
     }
-    with_batch(read, room, tail, first)
+    batch_start(read, room, tail, first)
 }
 
 /// Returns the first seq of the batch that contains `seq`. Batches are only removed whole, because positions count from
 /// the start of a batch.
-fn with_batch<V: View + ?Sized>(
+fn batch_start<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     tail: &RoomTailRow,
@@ -153,7 +153,7 @@ fn with_batch<V: View + ?Sized>(
 
 /// Checks up to `limit` rooms with a retention limit, starting after the room `after`. Returns those that need
 /// trimming, and the last room checked if more may follow.
-pub fn overdue<V: View + ?Sized>(
+pub fn rooms_to_trim<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
     now_ms: u64,
@@ -161,7 +161,7 @@ pub fn overdue<V: View + ?Sized>(
     limit: usize,
 ) -> Result<(Vec<RoomId>, Option<RoomId>), Fatal> {
     let read = Reader { view, space };
-    let range = Group::all::<at::Forgetful>().range(space);
+    let range = KeyGroup::all::<at::Forgetful>().range(space);
     let from = match after {
         Some(RoomId(last)) => at::Forgetful { room: RoomId(last + 1) }.encode(space),
         None => range.start,
@@ -189,7 +189,7 @@ pub struct TrimRoom {
 }
 
 impl Rules for TrimRoom {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: MODERATION,
         long: true,
         frees_space: true,
@@ -199,13 +199,13 @@ impl Rules for TrimRoom {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::TrimRoom.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::TrimRoom.into());
         }
         context.check_conditions(None)?;
         let (read, room) = (context.read(), self.room);
-        let nothing = Done::new(Swept { more: false });
+        let nothing = Applied::new(Swept { more: false });
         let Some(retention) = read.row(at::Room { room })?.and_then(|row| row.retention.0) else {
             return Ok(nothing);
         };
@@ -216,25 +216,30 @@ impl Rules for TrimRoom {
             return Ok(nothing);
         }
         // This makes progress, because no batch is longer than `TRIMMED_MAX`.
-        let to = with_batch(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
-        let last = forget(context, room, first, to)?;
+        let to = batch_start(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
+        let last = remove_messages(context, room, first, to)?;
         tail.first_seq = to;
-        tail.gone = last.count;
+        tail.removed_count = last.count;
         tail.rev = context.rev;
         context.put(at::RoomTail { room }, &tail);
         let more = first_kept(&context.read(), room, &tail, retention, context.now_ms())? > to;
         if !more {
-            context.tell_and_record(room, EventBody::Room)?;
+            context.emit_and_record(room, EventBody::Room)?;
         }
         // Only the last step sends new unread counts to the members. Seq 0 affects nobody.
         let seq = if more { Seq(0) } else { to };
         context.touch(Touched::Unread { room, seq });
-        Ok(Done::new(Swept { more }))
+        Ok(Applied::new(Swept { more }))
     }
 }
 
 /// Removes the messages from `first` up to but excluding `to`, with all their related rows. Returns the last of them.
-fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: Seq) -> Result<MessageRow, Fatal> {
+fn remove_messages<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    first: Seq,
+    to: Seq,
+) -> Result<MessageRow, Fatal> {
     let place = |seq| at::Message { room, seq }.encode(context.space);
     let rows = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
     let (mut last, mut first_rev) = (None, None);
@@ -250,10 +255,10 @@ fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: S
             });
         }
         let thread = row.thread.0;
-        for user in mentions::called(&context.read(), row.mentions.0.as_deref())? {
-            mentions::delete(context, mentions::Site { room, thread, seq }, user);
+        for user in mentions::mentioned_users(&context.read(), row.mentions.0.as_deref())? {
+            mentions::delete(context, mentions::MessageLocation { room, thread, seq }, user);
         }
-        files::release_in(context, room, &row.files.0)?;
+        files::remove_references(context, room, &row.files.0)?;
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }
@@ -276,13 +281,13 @@ fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: S
     let (last, first_rev) = last.zip(first_rev).ok_or_else(missing)?;
     let next = context.read().row(at::Message { room, seq: to })?;
     let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
-    forget_events(context, room, first_rev, next_rev)?;
+    remove_events(context, room, first_rev, next_rev)?;
     Ok(last)
 }
 
 /// Removes the feed events about messages in the revisions `from..to`. They precede the first message that is kept, so
 /// all of them refer to removed messages.
-fn forget_events<V: View>(
+fn remove_events<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     from: Revision,
@@ -291,7 +296,7 @@ fn forget_events<V: View>(
     let place = |rev| at::Feed { room, rev, index: 0 }.encode(context.space);
     let rows = context
         .state
-        .scan(&place(from), &place(to), false, EVENTS_FORGOTTEN_MAX)?;
+        .scan(&place(from), &place(to), false, EVENTS_REMOVED_MAX)?;
     for (key, value) in rows {
         if FeedRow::from_bytes(&value)?.body.seq().is_some() {
             context.delete(at::Feed::decode(&key)?);

@@ -4,22 +4,22 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Deleted, Done, InRoom, Replay, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules};
 use crate::codec::Since;
 use crate::command::Patch;
 use crate::entity::{Join, Role, Room, RoomKind};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::journal::Touched;
-use crate::keys::{self, Group, Place, at};
+use crate::keys::{self, KeyGroup, RowKey, at};
 use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
-use crate::own::{self, Own};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
-use crate::read::Named;
-use crate::refusal::{Gone, Refusal, RootsOnly};
+use crate::own::{self, PrivateEvent};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::read::ResolvedUser;
+use crate::refusal::{EntityKind, PrivilegedAction, Refusal};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::retention::RetentionPatch;
-use crate::rows::{Decided, GoneRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, UserRoomRow};
+use crate::rows::{DeletedRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, StoredResult, UserRoomRow};
 use crate::users::{patch, patch_attributes};
 use crate::version::{FEEDS, MODERATION, VERSION_FIRST};
 use crate::view::View;
@@ -36,7 +36,7 @@ pub struct CreateRoom {
 }
 
 impl Rules for CreateRoom {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: true,
         frees_space: false,
@@ -56,14 +56,14 @@ impl Rules for CreateRoom {
         fields::make_canonical(&mut self.attributes)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Room>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
         create(context, self)
     }
 }
 
-impl Again for CreateRoom {
-    fn keep(room: &Room, _now_ms: u64) -> Decided {
-        Decided::RoomCreated {
+impl Idempotent for CreateRoom {
+    fn to_record(room: &Room, _now_ms: u64) -> StoredResult {
+        StoredResult::RoomCreated {
             id: room.id,
             rev: room.rev,
             at_ms: room.created_at_ms,
@@ -71,8 +71,8 @@ impl Again for CreateRoom {
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Room, Stop> {
-        let Decided::RoomCreated {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Room, Stop> {
+        let StoredResult::RoomCreated {
             id,
             rev,
             at_ms,
@@ -111,7 +111,7 @@ pub struct UpdateRoom {
 }
 
 impl Rules for UpdateRoom {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: false,
         frees_space: false,
@@ -126,28 +126,32 @@ impl Rules for UpdateRoom {
         fields::make_canonical_patch(&mut self.attributes)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Room>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
         update(context, self)
     }
 }
 
-impl Again for UpdateRoom {
-    fn keep(room: &Room, _now_ms: u64) -> Decided {
-        Decided::RoomUpdated {
+impl Idempotent for UpdateRoom {
+    fn to_record(room: &Room, _now_ms: u64) -> StoredResult {
+        StoredResult::RoomUpdated {
             id: room.id,
             rev: room.rev,
         }
     }
 
     /// Answers a retry with the room's current state, because the original answer is not stored.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Room, Stop> {
-        let Decided::RoomUpdated { id, rev } = kept else {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Room, Stop> {
+        let StoredResult::RoomUpdated { id, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
         let read = now.read();
         match read.row(at::Room { room: id })? {
             Some(row) => Ok(RoomRow::entity(row, id, &read.tail(id)?)),
-            None => Err(Refusal::GoneSince { what: Gone::Room, rev }.into()),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::Room,
+                rev,
+            }
+            .into()),
         }
     }
 }
@@ -158,7 +162,7 @@ pub struct DeleteRoom {
 }
 
 impl Rules for DeleteRoom {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: true,
         frees_space: true,
@@ -168,7 +172,7 @@ impl Rules for DeleteRoom {
         names::check("room", &self.room)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         delete(context, &self.room)
     }
 }
@@ -178,7 +182,7 @@ pub struct GetRoom {
     pub room: String,
 }
 
-impl Ask for GetRoom {
+impl TypedQuery for GetRoom {
     type Answer = Room;
 
     fn may_take_long(&self) -> bool {
@@ -189,9 +193,9 @@ impl Ask for GetRoom {
         names::check("room", &self.room)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Room, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Room, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         Ok(read.room(found.room)?.entity(found.room, &read.tail(found.room)?))
     }
 }
@@ -204,8 +208,8 @@ pub struct ListRooms {
     pub limit: u32,
 }
 
-impl Ask for ListRooms {
-    type Answer = Listed<Room>;
+impl TypedQuery for ListRooms {
+    type Answer = ListPage<Room>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -215,20 +219,20 @@ impl Ask for ListRooms {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<Room>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Room>, Stop> {
         if self.all && !who.is_admin() {
-            return Err(RootsOnly::ListAllRooms.into());
+            return Err(PrivilegedAction::ListAllRooms.into());
         }
         let all = self.all || who.is_root();
         let (user, after) = (who.id, self.after.as_deref());
         let (group, after) = if all {
             (
-                Group::all::<at::RoomName>(),
+                KeyGroup::all::<at::RoomName>(),
                 after.map(|name| at::RoomName { name }.encode(read.space)),
             )
         } else {
             (
-                Group::of::<at::UserRoom>(user),
+                KeyGroup::of::<at::UserRoom>(user),
                 after.map(|room| at::UserRoom { user, room }.encode(read.space)),
             )
         };
@@ -250,7 +254,7 @@ impl Ask for ListRooms {
 
 // ---- Helpers ----
 
-fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<Done<Room>, Stop> {
+fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<Applied<Room>, Stop> {
     let CreateRoom {
         room: name,
         kind,
@@ -263,7 +267,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
         .map(|row| context.read().tail(row.room))
         .transpose()?
         .map(|tail| tail.rev);
-    blocks::check_all(&context.read(), &context.who, &others)?;
+    blocks::check_all(&context.read(), &context.caller, &others)?;
     context.check_conditions(existing_rev)?;
     if existing.is_some() {
         return Err(Refusal::RoomExists { room: name }.into());
@@ -273,29 +277,29 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     }
     let members = first_members(context, kind, others)?;
 
-    let beginning = Beginning {
+    let beginning = NewRoom {
         name,
         kind,
         title,
         attributes,
     };
-    Ok(Done::new(begin(context, beginning, &members)?))
+    Ok(Applied::new(insert(context, beginning, &members)?))
 }
 
 /// The properties of a new room.
-pub(crate) struct Beginning {
+pub(crate) struct NewRoom {
     pub(crate) name: String,
     pub(crate) kind: RoomKind,
     pub(crate) title: Option<String>,
     pub(crate) attributes: Option<String>,
 }
 
-pub(crate) fn begin<V: View>(
+pub(crate) fn insert<V: View>(
     context: &mut Context<'_, V>,
-    beginning: Beginning,
+    beginning: NewRoom,
     members: &[(String, UserId, Role)],
 ) -> Result<Room, Fatal> {
-    let Beginning {
+    let NewRoom {
         name,
         kind,
         title,
@@ -309,8 +313,8 @@ pub(crate) fn begin<V: View>(
         title,
         attributes,
         created_at_ms: context.wall_ms,
-        created_by: context.who.id,
-        created_by_name: context.who.name.clone(),
+        created_by: context.caller.id,
+        created_by_name: context.caller.name.clone(),
         join: Since(None),
         retention: Since(None),
     };
@@ -321,11 +325,11 @@ pub(crate) fn begin<V: View>(
         members: members.len() as u64,
         owners: members.iter().filter(|(_, _, role)| *role == Role::Owner).count() as u64,
         rev: context.rev,
-        told: Since(Revision(0)),
+        feed_rev: Since(Revision(0)),
         count: Since(0),
-        uncounted: context.since(Some(Seq(0))),
-        gone: Since(0),
-        speakers: Since::default(),
+        uncounted_through: context.since(Some(Seq(0))),
+        removed_count: Since(0),
+        recent_senders: Since::default(),
     };
     context.put(
         at::RoomName { name: &row.name },
@@ -340,7 +344,7 @@ pub(crate) fn begin<V: View>(
     context.put(at::Room { room }, &row);
     context.put(at::RoomTail { room }, &tail);
     for (user_name, user, role) in members {
-        let member = members::begin(context, *user, *role, &tail);
+        let member = members::new_member_row(context, *user, *role, &tail);
         context.put(at::Member { room, user: user_name }, &member);
         context.put(
             at::UserRoom {
@@ -351,7 +355,7 @@ pub(crate) fn begin<V: View>(
         );
         context.touch(Touched::Joined { room, user: *user });
     }
-    context.tell_and_record(room, EventBody::Room)?;
+    context.emit_and_record(room, EventBody::Room)?;
     Ok(row.entity(room, &tail))
 }
 
@@ -362,12 +366,12 @@ fn first_members<V: View>(
     others: Vec<String>,
 ) -> Result<Vec<(String, UserId, Role)>, Stop> {
     let mut members = Vec::with_capacity(others.len() + 1);
-    let mut seen = BTreeSet::from([context.who.id]);
-    if !context.who.is_root() {
-        members.push((context.who.name.clone(), context.who.id, Role::Owner));
+    let mut seen = BTreeSet::from([context.caller.id]);
+    if !context.caller.is_root() {
+        members.push((context.caller.name.clone(), context.caller.id, Role::Owner));
     }
     for name in others {
-        let Some(Named { id, name, .. }) = context.read().user_named(&name)? else {
+        let Some(ResolvedUser { id, name, .. }) = context.read().user_named(&name)? else {
             return Err(Refusal::UnknownMember { user: name }.into());
         };
         // Two names may belong to the same user.
@@ -382,7 +386,7 @@ fn first_members<V: View>(
     Ok(members)
 }
 
-fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<Done<Room>, Stop> {
+fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<Applied<Room>, Stop> {
     let UpdateRoom {
         room: name,
         title,
@@ -395,7 +399,7 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
     if version < needed && is_for_owners {
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
-    let found = allowed(context, &name, |caller| {
+    let found = authorize(context, &name, |caller| {
         caller.check_update()?;
         match is_for_owners {
             true => caller.check_settings(),
@@ -414,7 +418,7 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
     row.retention.0 = match retention {
         Patch::Keep => row.retention.0,
         Patch::Remove => None,
-        Patch::Set(patch) => patch.of(row.retention.0),
+        Patch::Set(patch) => patch.apply_to(row.retention.0),
     };
     patch_attributes(&mut row.attributes, attributes)?;
     if row.join != before.join {
@@ -422,36 +426,36 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
         context.put(at::RoomName { name: &name }, &RoomNameRow { join, ..found });
     }
     if row.retention != before.retention {
-        retention::note(context, room, row.retention.0);
+        retention::update_index(context, room, row.retention.0);
     }
     if row != before {
         tail.rev = context.rev;
         context.put(at::Room { room }, &row);
         context.put(at::RoomTail { room }, &tail);
-        context.tell_and_record(room, EventBody::Room)?;
+        context.emit_and_record(room, EventBody::Room)?;
     }
-    Ok(Done::new(row.entity(room, &tail)))
+    Ok(Applied::new(row.entity(room, &tail)))
 }
 
 /// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
-fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Deleted>, Stop> {
-    let RoomNameRow { room, .. } = allowed(context, name, |caller| caller.check_delete())?;
+fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
+    let RoomNameRow { room, .. } = authorize(context, name, |caller| caller.check_delete())?;
     // Members beyond this limit keep their index rows. Readers skip them, because the room id is gone.
-    let members = Group::of::<at::Member>(room).range(context.space);
+    let members = KeyGroup::of::<at::Member>(room).range(context.space);
     let members = context
         .state
         .scan(&members.start, &members.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
     if members.len() > MEMBERSHIPS_ENDED_MAX && context.version >= FEEDS {
         let (name, rev) = (name.to_owned(), context.rev);
-        context.put(at::GoneRoom { room }, &GoneRoomRow { name, rev });
+        context.put(at::GoneRoom { room }, &DeletedRoomRow { name, rev });
     }
     for (_, value) in members.into_iter().take(MEMBERSHIPS_ENDED_MAX) {
         let MemberRow { user, .. } = MemberRow::from_bytes(&value).map_err(Fatal::from)?;
         context.delete(at::UserRoom { user, room: name });
-        own::note(context, user, Own::Left { room: name.to_owned() })?;
+        own::record(context, user, PrivateEvent::Left { room: name.to_owned() })?;
         context.touch(Touched::Left { room, user });
     }
-    invitations::forget_all(context, room, name)?;
+    invitations::delete_for_room(context, room, name)?;
     files::drop_room(context, room)?;
     for group in keys::of_room(room) {
         context.delete_group(&group);
@@ -459,20 +463,20 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
     context.delete(at::RoomTail { room });
     context.delete(at::Room { room });
     context.delete(at::RoomName { name });
-    changes::name_deleted_room(context, name);
-    context.tell(room, EventBody::RoomDeleted);
-    Ok(Done::new(Deleted))
+    changes::record_deleted_room(context, name);
+    context.emit(room, EventBody::RoomDeleted);
+    Ok(Applied::new(Deleted))
 }
 
 /// Returns the named room, if the caller passes `check` and the request's conditions hold.
-fn allowed<V: View>(
+fn authorize<V: View>(
     context: &Context<'_, V>,
     name: &str,
-    check: impl FnOnce(&InRoom<'_>) -> Result<(), Stop>,
+    check: impl FnOnce(&RoomAccess<'_>) -> Result<(), Stop>,
 ) -> Result<RoomNameRow, Stop> {
     let read = context.read();
-    let room = read.room_in_path(name)?;
-    check(&InRoom::of(&read, &context.who, name, &room)?)?;
+    let room = read.require_room(name)?;
+    check(&RoomAccess::of(&read, &context.caller, name, &room)?)?;
     context.check_conditions(Some(read.tail(room.room)?.rev))?;
     Ok(room)
 }

@@ -37,7 +37,7 @@ impl RowCache {
         self.rows.get(key)
     }
 
-    pub(crate) fn remember(&mut self, key: &[u8], value: &Option<Vec<u8>>) {
+    pub(crate) fn insert(&mut self, key: &[u8], value: &Option<Vec<u8>>) {
         if value.as_ref().is_some_and(|value| value.len() > VALUE_BYTES_MAX) {
             return;
         }
@@ -49,7 +49,7 @@ impl RowCache {
 
     /// Updates the cache with changes to the state. New rows are not cached until they are read, because most are
     /// messages.
-    pub(crate) fn follow(&mut self, changes: &[Change]) {
+    pub(crate) fn apply_changes(&mut self, changes: &[Change]) {
         for change in changes {
             match change {
                 Change::Put { key, value } if value.len() > VALUE_BYTES_MAX => {

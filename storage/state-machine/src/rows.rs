@@ -10,7 +10,7 @@ use bincode::{Decode, Encode};
 
 pub(crate) use self::borrowed::MessageRowRef;
 use crate::codec::{self, DecodeError, Kind, Since};
-use crate::command::Home;
+use crate::command::WaiterNode;
 use crate::consumers::Requeued;
 use crate::entity::{Join, Member, Message, Retention, Role, Room, RoomKind, User, UserRole};
 use crate::event::EventBody;
@@ -150,7 +150,7 @@ impl RoomRow {
 
 /// Records the deletion of a room with too many members to give each of them a private event.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct GoneRoomRow {
+pub(crate) struct DeletedRoomRow {
     pub(crate) name: String,
     /// The revision that deleted the room.
     pub(crate) rev: Revision,
@@ -179,7 +179,7 @@ impl RoomNameRow {
 }
 
 /// The number of recent senders whose read receipts are kept in the room's tail.
-pub(crate) const SPEAKERS_MAX: usize = 8;
+pub(crate) const RECENT_SENDERS_MAX: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RoomTailRow {
@@ -194,21 +194,21 @@ pub(crate) struct RoomTailRow {
     /// The revision of the last change to any visible field of the room, including last_seq and member_count.
     pub(crate) rev: Revision,
     /// The revision of the last change that feeds report, other than a new message: a room event or a receipt.
-    pub(crate) told: Since<4, Revision>,
+    pub(crate) feed_rev: Since<4, Revision>,
     /// The running total of messages that count as unread until a member reads them.
     pub(crate) count: Since<4, u64>,
     /// The last seq before unread counts began. `None` if nothing has been sent since they began.
-    pub(crate) uncounted: Since<4, Option<Seq>>,
+    pub(crate) uncounted_through: Since<4, Option<Seq>>,
     /// The running `count` of the last message that retention removed.
-    pub(crate) gone: Since<4, u64>,
+    pub(crate) removed_count: Since<4, u64>,
     /// The latest senders of messages that count as unread, newest first. Each has read up to their own message. That
     /// receipt moves to the member's row when the sender drops out of this list, so a conversation among a few users
     /// writes no member rows.
-    pub(crate) speakers: Since<4, [Option<Speaker>; SPEAKERS_MAX]>,
+    pub(crate) recent_senders: Since<4, [Option<RecentSender>; RECENT_SENDERS_MAX]>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Speaker {
+pub(crate) struct RecentSender {
     pub(crate) user: UserId,
     /// The user's last message that counts as unread.
     pub(crate) seq: Seq,
@@ -231,7 +231,7 @@ pub(crate) struct MemberRow {
     /// Whether the member has turned off notifications from the room.
     pub(crate) muted: Since<4, bool>,
     /// The revision at which the member joined, or 0 if that was before cluster version 4.
-    pub(crate) joined: Since<4, Revision>,
+    pub(crate) joined_rev: Since<4, Revision>,
     /// The last seq that the member has read. `read_count` is the room's running count at that message: see
     /// [`crate::receipts::Reading`].
     pub(crate) read: Since<4, Seq>,
@@ -239,7 +239,7 @@ pub(crate) struct MemberRow {
     /// The last seq that was delivered to the member's devices.
     pub(crate) delivered: Since<4, Seq>,
     /// The revision of the member's last explicit receipt.
-    pub(crate) receipt: Since<4, Revision>,
+    pub(crate) receipt_rev: Since<4, Revision>,
 }
 
 impl MemberRow {
@@ -343,13 +343,13 @@ pub(crate) struct DedupRow {
     pub(crate) fingerprint: u128,
     /// The expiry time, on the replicated clock.
     pub(crate) expires_ms: u64,
-    pub(crate) decided: Decided,
+    pub(crate) decided: StoredResult,
 }
 
 /// The result stored under an idempotency key: only ids, seqs, revisions, times and codes. The answer's names and texts
 /// are taken from the retried command. Stored variant tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Decided {
+pub(crate) enum StoredResult {
     UserCreated {
         id: UserId,
         rev: Revision,
@@ -426,19 +426,19 @@ pub(crate) enum Decided {
     Transacted {
         succeeded: bool,
         /// One result for each operation.
-        kept: Vec<Decided>,
+        kept: Vec<StoredResult>,
         rev: Revision,
     },
     Requeued(Requeued),
 }
 
-impl Decided {
+impl StoredResult {
     /// Converts a refusal to the form that this cluster version stores.
     pub(crate) fn refused(refusal: Refusal, version: u32) -> Self {
         if version >= REFUSALS_BY_KIND {
-            Decided::RefusedFor(refusal)
+            StoredResult::RefusedFor(refusal)
         } else {
-            Decided::Refused(refusal.in_format_1())
+            StoredResult::Refused(refusal.in_format_1())
         }
     }
 }
@@ -539,7 +539,7 @@ pub(crate) struct WaiterRow {
     pub(crate) caller: UserId,
     /// The id of the request. It is `NOBODY` after a retry under the same idempotency key.
     pub(crate) waiter: WaiterId,
-    pub(crate) home: Home,
+    pub(crate) home: WaiterNode,
     pub(crate) ttl_ms: u64,
     /// The time of the request. Like `deadline_ms`, it is on the replicated clock.
     pub(crate) asked_ms: u64,
@@ -552,7 +552,7 @@ pub(crate) struct WaiterRow {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct HomeWaiterRow {
+pub(crate) struct NodeWaiterRow {
     pub(crate) run: RunId,
 }
 
@@ -572,7 +572,7 @@ pub(crate) struct JournalStartRow {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct PlaceRow {
+pub(crate) struct CursorRow {
     pub(crate) position: Position,
 }
 

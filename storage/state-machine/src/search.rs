@@ -5,15 +5,15 @@ mod texts;
 
 use std::collections::BTreeSet;
 
-pub use self::texts::{MessageId, Stale, StaleRoom, Text, first_kept, texts};
+pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
 use crate::entity::Message;
 use crate::ids::{RoomId, UserId};
 use crate::keys::at;
 use crate::names;
 use crate::overview::ListMemberships;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::refusal::Refusal;
-use crate::rejection::{Rejection, Stop, settle};
+use crate::rejection::{Rejection, Stop, split_fatal};
 use crate::version::JOURNAL;
 
 /// A page of results ends after this many bytes of text have been read.
@@ -35,7 +35,7 @@ pub struct Scope {
     pub sender: Option<UserId>,
 }
 
-impl Ask for GetScope {
+impl TypedQuery for GetScope {
     type Answer = Scope;
 
     fn may_take_long(&self) -> bool {
@@ -47,8 +47,8 @@ impl Ask for GetScope {
         self.sender.iter().try_for_each(|user| names::check("sender", user))
     }
 
-    fn answer(&mut self, state: &State<'_>) -> Result<Scope, Stop> {
-        let State { read, who, .. } = state;
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Scope, Stop> {
+        let QueryContext { read, who, .. } = state;
         let (needed, version) = (JOURNAL, read.version()?);
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());
@@ -56,12 +56,12 @@ impl Ask for GetScope {
         let sender = match self.sender.as_deref() {
             None => None,
             Some(names::ROOT) => Some(UserId::ROOT),
-            Some(name) => Some(read.user_in_path(name)?.id),
+            Some(name) => Some(read.require_user(name)?.id),
         };
         let rooms = match &self.room {
             Some(name) => {
-                let found = read.room_in_path(name)?;
-                read.check_inside(who, name, &found)?;
+                let found = read.require_room(name)?;
+                read.check_room_access(who, name, &found)?;
                 Some(BTreeSet::from([found.room]))
             }
             None if who.is_root() => None,
@@ -99,7 +99,7 @@ pub struct Hit<T> {
     pub as_admin: bool,
 }
 
-impl<T: Send, F: Fn(&str) -> Option<T> + Send> Ask for GetHits<F> {
+impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
     type Answer = Hits<T>;
 
     fn may_take_long(&self) -> bool {
@@ -110,7 +110,7 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> Ask for GetHits<F> {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Hits<T>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Hits<T>, Stop> {
         let (mut hits, mut bytes) = (Vec::new(), 0);
         for (place, &(room, seq)) in self.suggested.iter().enumerate() {
             if bytes >= READ_BYTES_MAX {
@@ -119,11 +119,11 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> Ask for GetHits<F> {
             let Some(name) = read.row(at::Room { room })?.map(|row| row.name) else {
                 continue;
             };
-            let named = read.must(at::RoomName { name: &name })?;
-            if settle(read.check_inside(who, &name, &named))?.is_err() {
+            let named = read.require(at::RoomName { name: &name })?;
+            if split_fatal(read.check_room_access(who, &name, &named))?.is_err() {
                 continue;
             }
-            let as_admin = who.was_admin.take();
+            let as_admin = who.used_admin_access.take();
             let Some(row) = read.row(at::Message { room, seq })? else {
                 continue;
             };

@@ -9,15 +9,15 @@ use std::net::Ipv6Addr;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits, timers};
-use crate::changes::{self, Named};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules, timers};
+use crate::changes::{self, NamedObject};
 use crate::event::Topic;
 use crate::ids::Revision;
-use crate::keys::{Expiring, Group, Place, at, joined, parted};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::{Decided, Row};
+use crate::rows::{Row, StoredResult};
 use crate::ttl::Ttl;
 use crate::version::BUS;
 use crate::view::View;
@@ -90,7 +90,7 @@ pub struct ServiceRow {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct InstanceRow {
-    shown: Instance,
+    instance: Instance,
     ttl: Ttl,
 }
 
@@ -134,7 +134,7 @@ pub struct PutInstance {
 }
 
 impl PutInstance {
-    fn shown(&self, rev: Revision) -> Instance {
+    fn to_instance(&self, rev: Revision) -> Instance {
         Instance {
             instance: self.instance.clone(),
             address: self.address.clone(),
@@ -146,7 +146,7 @@ impl PutInstance {
 }
 
 impl Rules for PutInstance {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         // Most of these commands are heartbeats. They must pass on a full disk, or the registry would become empty.
@@ -161,40 +161,40 @@ impl Rules for PutInstance {
         fields::make_canonical(&mut self.attributes)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Instance>, Stop> {
-        context.who.check_bus()?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Instance>, Stop> {
+        context.caller.check_bus()?;
         let (name, now_ms) = (&joined(&self.service, &self.instance), context.now_ms());
         let before = context.read().row(at::Instance { name })?;
-        let live = before.as_ref().filter(|row| !row.ttl.is_over(now_ms));
-        context.check_conditions(live.map(|row| row.shown.rev))?;
+        let live = before.as_ref().filter(|row| !row.ttl.is_expired(now_ms));
+        context.check_conditions(live.map(|row| row.instance.rev))?;
         let ttl = Ttl::from_now(now_ms, self.ttl_ms);
-        if let Some(same) = live.filter(|row| row.shown == self.shown(row.shown.rev)) {
-            let shown = same.shown.clone();
-            timers::postpone(
+        if let Some(same) = live.filter(|row| row.instance == self.to_instance(row.instance.rev)) {
+            let shown = same.instance.clone();
+            timers::reschedule(
                 context,
                 same.ttl.expires_ms,
                 ttl.expires_ms,
                 Expiring::Instance(shown.rev),
             )?;
-            let row = InstanceRow { shown, ttl };
-            context.put_unseen(at::Instance { name }, &row);
-            return Ok(Done::new(row.shown));
+            let row = InstanceRow { instance: shown, ttl };
+            context.put_invisible(at::Instance { name }, &row);
+            return Ok(Applied::new(row.instance));
         }
-        let shown = self.shown(context.rev);
-        let row = InstanceRow { shown, ttl };
+        let shown = self.to_instance(context.rev);
+        let row = InstanceRow { instance: shown, ttl };
         replace(context, name, before.as_ref(), Some(&row))?;
-        Ok(Done::new(row.shown))
+        Ok(Applied::new(row.instance))
     }
 }
 
-impl Again for PutInstance {
-    fn keep(instance: &Instance, _now_ms: u64) -> Decided {
-        Decided::InstancePut { rev: instance.rev }
+impl Idempotent for PutInstance {
+    fn to_record(instance: &Instance, _now_ms: u64) -> StoredResult {
+        StoredResult::InstancePut { rev: instance.rev }
     }
 
-    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<Instance, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<Instance, Stop> {
         match kept {
-            Decided::InstancePut { rev } => Ok(self.shown(rev)),
+            StoredResult::InstancePut { rev } => Ok(self.to_instance(rev)),
             _ => Err(Refusal::KeyUsed.into()),
         }
     }
@@ -207,7 +207,7 @@ pub struct DeleteInstance {
 }
 
 impl Rules for DeleteInstance {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -218,17 +218,17 @@ impl Rules for DeleteInstance {
         names::check("instance", &self.instance)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        context.who.check_bus()?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        context.caller.check_bus()?;
         let Self { service, instance } = self;
         let name = &joined(&service, &instance);
         let row = context.read().row(at::Instance { name })?;
-        let Some(row) = row.filter(|row| !row.ttl.is_over(context.now_ms())) else {
+        let Some(row) = row.filter(|row| !row.ttl.is_expired(context.now_ms())) else {
             return Err(Refusal::NoInstance { service, instance }.into());
         };
-        context.check_conditions(Some(row.shown.rev))?;
+        context.check_conditions(Some(row.instance.rev))?;
         replace(context, name, Some(&row), None)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -240,7 +240,7 @@ pub struct GetService {
     pub healthy: Option<bool>,
 }
 
-impl Ask for GetService {
+impl TypedQuery for GetService {
     type Answer = Service;
 
     fn may_take_long(&self) -> bool {
@@ -251,18 +251,18 @@ impl Ask for GetService {
         names::check("service", &self.service)
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Service, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Service, Stop> {
         who.check_bus()?;
         let rev = match read.row(at::Service { name: &self.service })? {
             Some(row) => row.rev,
             None => read.row(at::Services {})?.unwrap_or_default().emptied,
         };
         let wanted = |_: &[u8], value: &[u8]| {
-            let InstanceRow { shown, ttl } = InstanceRow::from_bytes(value)?;
+            let InstanceRow { instance: shown, ttl } = InstanceRow::from_bytes(value)?;
             let fits = self.healthy.is_none_or(|healthy| healthy == shown.health.is_healthy());
-            Ok((fits && !ttl.is_over(system.elapsed_ms)).then_some(shown))
+            Ok((fits && !ttl.is_expired(system.elapsed_ms)).then_some(shown))
         };
-        let group = Group::beginning::<at::Instance>(&joined(&self.service, ""));
+        let group = KeyGroup::with_text_prefix::<at::Instance>(&joined(&self.service, ""));
         Ok(Service {
             service: self.service.clone(),
             rev,
@@ -278,8 +278,8 @@ pub struct ListServices {
     pub limit: u32,
 }
 
-impl Ask for ListServices {
-    type Answer = Listed<ServiceCount>;
+impl TypedQuery for ListServices {
+    type Answer = ListPage<ServiceCount>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -289,7 +289,7 @@ impl Ask for ListServices {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<ServiceCount>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<ServiceCount>, Stop> {
         who.check_bus()?;
         let after = self.after.as_deref();
         let after = after.map(|name| at::Service { name }.encode(read.space));
@@ -301,15 +301,15 @@ impl Ask for ListServices {
                 healthy,
             }))
         };
-        let all = Group::all::<at::Service>();
+        let all = KeyGroup::all::<at::Service>();
         Ok(list(read, all, after, self.limit, count, |last| last.service.clone())?)
     }
 }
 
 /// Removes the expired instance that last changed at revision `rev`.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, rev: Revision) -> Result<(), Stop> {
-    let InstanceTimerRow { name } = context.read().must(at::InstanceTimer { rev })?;
-    let row = context.read().must(at::Instance { name: &name })?;
+    let InstanceTimerRow { name } = context.read().require(at::InstanceTimer { rev })?;
+    let row = context.read().require(at::Instance { name: &name })?;
     replace(context, &name, Some(&row), None)
 }
 
@@ -320,9 +320,9 @@ fn replace<V: View>(
     before: Option<&InstanceRow>,
     after: Option<&InstanceRow>,
 ) -> Result<(), Stop> {
-    let (service, instance) = parted(name)?;
+    let (service, instance) = split_joined(name)?;
     let (mut row, mut all) = counts(context, service)?;
-    if let Some(InstanceRow { shown, ttl }) = before {
+    if let Some(InstanceRow { instance: shown, ttl }) = before {
         timers::unset(context, ttl.expires_ms, Expiring::Instance(shown.rev));
         context.delete(at::InstanceTimer { rev: shown.rev });
         context.delete(at::Instance { name });
@@ -330,7 +330,7 @@ fn replace<V: View>(
         row.instances -= 1;
         row.healthy -= u32::from(shown.health.is_healthy());
     }
-    if let Some(new @ InstanceRow { shown, ttl }) = after {
+    if let Some(new @ InstanceRow { instance: shown, ttl }) = after {
         if row.instances >= INSTANCES_MAX || all.instances >= ALL_INSTANCES_MAX {
             let (instances_max, all_max) = (INSTANCES_MAX, ALL_INSTANCES_MAX);
             return Err(Refusal::TooManyInstances { instances_max, all_max }.into());
@@ -353,7 +353,10 @@ fn replace<V: View>(
     context.put(at::Services {}, &all);
     context.wake(Topic::service(service));
     let (service, instance) = (service.to_owned(), instance.to_owned());
-    Ok(changes::name(context, Named::Service { service, instance })?)
+    Ok(changes::record_name(
+        context,
+        NamedObject::Service { service, instance },
+    )?)
 }
 
 fn counts<V: View>(context: &Context<'_, V>, name: &str) -> Result<(ServiceRow, ServicesRow), Fatal> {

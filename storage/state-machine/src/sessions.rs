@@ -10,19 +10,19 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Context, Deleted, Done, Rules, SessionCreated, Traits, timers};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated, timers};
 use crate::event::Topic;
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::journal::Touched;
-use crate::keys::{Expiring, Group, Place, at};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::limits::USER_SESSIONS_MAX;
-use crate::own::{self, Own};
-use crate::query::{Ask, State};
-use crate::read::{Named, Reader, Who};
-use crate::refusal::{Refusal, RootsOnly};
+use crate::own::{self, PrivateEvent};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader, ResolvedUser};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{Row, SessionRow, TimersRow, UserSessionRow};
-use crate::version::{LOCKS_SESSIONS_EDITS, SESSIONS_NAMED};
+use crate::version::{LOCKS_SESSIONS_EDITS, SESSION_MANAGEMENT};
 use crate::view::View;
 use crate::{fields, names, push};
 
@@ -40,7 +40,7 @@ pub struct CreateSession {
 }
 
 impl Rules for CreateSession {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: false,
@@ -53,7 +53,7 @@ impl Rules for CreateSession {
         fields::session_ttl_ms(self.ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<SessionCreated>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
         create(context, self)
     }
 }
@@ -70,8 +70,8 @@ pub struct OpenSession {
 }
 
 impl Rules for OpenSession {
-    const TRAITS: Traits = Traits {
-        since: SESSIONS_NAMED,
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: SESSION_MANAGEMENT,
         long: false,
         frees_space: false,
     };
@@ -82,10 +82,10 @@ impl Rules for OpenSession {
         fields::session_ttl_ms(self.ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<SessionCreated>, Stop> {
-        let user = context.read().user_in_path(&self.user)?;
-        if !context.who.is_admin() {
-            return Err(RootsOnly::OpenSession.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        let user = context.read().require_user(&self.user)?;
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::OpenSession.into());
         }
         let session = NewSession {
             token: self.token,
@@ -101,7 +101,7 @@ impl Rules for OpenSession {
 pub struct EndSession;
 
 impl Rules for EndSession {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: true,
@@ -111,14 +111,14 @@ impl Rules for EndSession {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let Some((token, began)) = context.who.session else {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let Some((token, began)) = context.caller.session else {
             return Err(Refusal::AskedWithoutSession.into());
         };
         context.check_conditions(Some(began))?;
-        let user = context.who.id;
+        let user = context.caller.id;
         end(context, user, began, token)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -131,8 +131,8 @@ pub struct EndOneSession {
 }
 
 impl Rules for EndOneSession {
-    const TRAITS: Traits = Traits {
-        since: SESSIONS_NAMED,
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: SESSION_MANAGEMENT,
         long: false,
         frees_space: true,
     };
@@ -141,15 +141,15 @@ impl Rules for EndOneSession {
         fields::optional(&self.user, |name| names::check("user", name))
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let session = self.session;
         let read = context.read();
-        let user = whose(&read, &context.who, self.user.as_deref())?;
+        let user = target_user(&read, &context.caller, self.user.as_deref())?;
         let found: Option<UserSessionRow> = read.row(at::UserSession { user, began: session })?;
         let UserSessionRow { token } = found.ok_or(Refusal::NoSuchSession { session })?;
         context.check_conditions(Some(session))?;
         end(context, user, session, token)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -174,7 +174,7 @@ pub struct ListSessions {
     pub user: Option<String>,
 }
 
-impl Ask for ListSessions {
+impl TypedQuery for ListSessions {
     type Answer = Vec<Session>;
 
     fn may_take_long(&self) -> bool {
@@ -185,10 +185,10 @@ impl Ask for ListSessions {
         fields::optional(&self.user, |name| names::check("user", name))
     }
 
-    fn answer(&mut self, State { read, who, system }: &State<'_>) -> Result<Vec<Session>, Stop> {
-        let user = whose(read, who, self.user.as_deref())?;
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Vec<Session>, Stop> {
+        let user = target_user(read, who, self.user.as_deref())?;
         let sessions = sessions_of(read, user)?.into_iter().map(|(session, token)| {
-            let row: SessionRow = read.must(at::Session { token })?;
+            let row: SessionRow = read.require(at::Session { token })?;
             Ok(Session {
                 session,
                 device: row.device,
@@ -207,18 +207,22 @@ impl Ask for ListSessions {
 // ---- Helpers ----
 
 /// Returns the user whose sessions the request is about. Only admins and root may name another user.
-fn whose<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, user: Option<&str>) -> Result<UserId, Stop> {
+fn target_user<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: Option<&str>,
+) -> Result<UserId, Stop> {
     let Some(name) = user else {
         return Ok(who.id);
     };
-    let id = read.user_in_path(name)?.id;
+    let id = read.require_user(name)?.id;
     if !who.is_admin() && who.id != id {
-        return Err(Refusal::OnlyTheUserHimself { user: name.to_owned() }.into());
+        return Err(Refusal::OnlySelfOrAdmin { user: name.to_owned() }.into());
     }
     Ok(id)
 }
 
-fn create<V: View>(context: &mut Context<'_, V>, command: CreateSession) -> Result<Done<SessionCreated>, Stop> {
+fn create<V: View>(context: &mut Context<'_, V>, command: CreateSession) -> Result<Applied<SessionCreated>, Stop> {
     let CreateSession {
         user: name,
         password_hash,
@@ -226,10 +230,10 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateSession) -> Resu
         device,
         ttl_ms,
     } = command;
-    if !context.who.is_root() {
-        return Err(RootsOnly::SignIn.into());
+    if !context.caller.is_root() {
+        return Err(PrivilegedAction::SignIn.into());
     }
-    let user = still_verified(context, &name, &password_hash)?;
+    let user = check_password_hash(context, &name, &password_hash)?;
     begin(context, user, NewSession { token, device, ttl_ms })
 }
 
@@ -241,9 +245,9 @@ pub(crate) struct NewSession {
 
 pub(crate) fn begin<V: View>(
     context: &mut Context<'_, V>,
-    Named { id: user, name, .. }: Named,
+    ResolvedUser { id: user, name, .. }: ResolvedUser,
     new: NewSession,
-) -> Result<Done<SessionCreated>, Stop> {
+) -> Result<Applied<SessionCreated>, Stop> {
     let NewSession { token, device, ttl_ms } = new;
     context.check_conditions(None)?;
     if context.read().row(at::Session { token })?.is_some() {
@@ -271,17 +275,17 @@ pub(crate) fn begin<V: View>(
     let timers = context.timers()?;
     let sessions = timers.sessions + 1;
     context.put(at::Timers {}, &TimersRow { sessions, ..timers });
-    Ok(Done::new(SessionCreated {
+    Ok(Applied::new(SessionCreated {
         user: name,
         expires_at_ms: context.wall_ms.saturating_add(ttl_ms),
     }))
 }
 
-/// Ends all of the user's sessions. With `Spared::Own`, keeps the session of the current request.
-pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId, spared: Spared) -> Result<(), Stop> {
+/// Ends all of the user's sessions. With `KeepSession::Own`, keeps the session of the current request.
+pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId, spared: KeepSession) -> Result<(), Stop> {
     let own = match spared {
-        Spared::Own => context.who.session.map(|(token, _)| token),
-        Spared::None => None,
+        KeepSession::Own => context.caller.session.map(|(token, _)| token),
+        KeepSession::None => None,
     };
     for (began, token) in sessions_of(&context.read(), user)? {
         if own != Some(token) {
@@ -292,19 +296,23 @@ pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId, spare
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Spared {
+pub(crate) enum KeepSession {
     Own,
     None,
 }
 
 /// Ends a session that has expired.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision) -> Result<(), Stop> {
-    let UserSessionRow { token } = context.read().must(at::UserSession { user, began })?;
+    let UserSessionRow { token } = context.read().require(at::UserSession { user, began })?;
     end(context, user, began, token)
 }
 
 /// Returns the user if `password_hash` is still their current hash.
-fn still_verified<V: View>(context: &Context<'_, V>, name: &str, password_hash: &str) -> Result<Named, Stop> {
+fn check_password_hash<V: View>(
+    context: &Context<'_, V>,
+    name: &str,
+    password_hash: &str,
+) -> Result<ResolvedUser, Stop> {
     let read = context.read();
     if let Some(user) = read.user_named(name)?
         && read.user(user.id)?.password_hash.as_deref() == Some(password_hash)
@@ -317,7 +325,7 @@ fn still_verified<V: View>(context: &Context<'_, V>, name: &str, password_hash: 
 
 /// Returns all of the user's sessions, oldest first. A user has at most [`USER_SESSIONS_MAX`].
 fn sessions_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<(Revision, TokenHash)>, Fatal> {
-    let range = Group::of::<at::UserSession>(user).range(read.space);
+    let range = KeyGroup::of::<at::UserSession>(user).range(read.space);
     let index = read.view.scan(&range.start, &range.end, false, USER_SESSIONS_MAX)?;
     let decoded = index.iter().map(|(key, value)| {
         let UserSessionRow { token } = UserSessionRow::from_bytes(value)?;
@@ -328,12 +336,12 @@ fn sessions_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<V
 
 /// Ends a session: deletes its rows and devices, and wakes its watchers.
 fn end<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision, token: TokenHash) -> Result<(), Stop> {
-    let session: SessionRow = context.read().must(at::Session { token })?;
+    let session: SessionRow = context.read().require(at::Session { token })?;
     timers::unset(context, session.expires_ms, Expiring::Session(user, began));
     context.delete(at::UserSession { user, began });
     context.delete(at::Session { token });
-    push::forget_of_session(context, user, began)?;
-    own::note(context, user, Own::SessionEnded { session: began })?;
+    push::remove_of_session(context, user, began)?;
+    own::record(context, user, PrivateEvent::SessionEnded { session: began })?;
     context.touch(Touched::Session { user });
     let timers = context.timers()?;
     let sessions = timers.sessions - 1;

@@ -8,10 +8,10 @@ use crate::entity::{Message, Room};
 use crate::event::{Event, EventBody};
 use crate::history::{messages, search};
 use crate::ids::{Position, Revision, RoomId, Seq};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::names;
 use crate::planted::{Bug, is_planted};
-use crate::query::{Ask, State, check_limit};
+use crate::query::{QueryContext, TypedQuery, check_limit};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
@@ -70,7 +70,7 @@ pub enum RoomChangeBody {
     Event(Event),
 }
 
-impl Ask for GetChanges {
+impl TypedQuery for GetChanges {
     type Answer = RoomChanges;
 
     /// A stream follows its room closely, so it rarely reads more than the latest changes.
@@ -85,10 +85,10 @@ impl Ask for GetChanges {
 
     /// Refuses a position as expired if it is from another epoch or space, or older than the room, because it may
     /// belong to an earlier room with this name. A position ahead of this state is returned unchanged, without items.
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<RoomChanges, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<RoomChanges, Stop> {
         let name = self.room.as_str();
-        let found = read.room_in_path(name)?;
-        read.check_inside(who, name, &found)?;
+        let found = read.require_room(name)?;
+        read.check_room_access(who, name, &found)?;
         let room = found.room;
         let tail = read.tail(room)?;
         let now = Position::after(system.epoch, read.space, system.revision);
@@ -229,20 +229,20 @@ pub(crate) fn message_items<V: View + ?Sized>(
 }
 
 /// Returns the room's feed event of this revision. `None` if there is none, or if its message has been removed.
-pub(crate) fn told_at<V: View + ?Sized>(
+pub(crate) fn feed_event_at<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     name: &str,
     rev: Revision,
 ) -> Result<Option<RoomChangeBody>, Fatal> {
     match read.row(at::Feed { room, rev, index: 0 })? {
-        Some(FeedRow { body }) => shown(read, room, name, rev, body),
+        Some(FeedRow { body }) => render(read, room, name, rev, body),
         None => Ok(None),
     }
 }
 
 /// Renders a stored feed event with current contents. `None` if it refers to a message that retention has removed.
-fn shown<V: View + ?Sized>(
+fn render<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     name: &str,
@@ -280,15 +280,15 @@ pub(crate) fn feed_items<V: View + ?Sized>(
         _ => after.revision,
     };
     let mut start = at::Feed { room, rev, index: 0 }.encode(read.space);
-    let end = Group::of::<at::Feed>(room).range(read.space).end;
+    let end = KeyGroup::of::<at::Feed>(room).range(read.space).end;
     let mut items = Vec::new();
     loop {
         let wanted = limit - items.len();
         let rows = read.view.scan(&start, &end, false, wanted)?;
         for (key, value) in &rows {
-            let at::Feed { rev, index, .. } = Place::decode(key)?;
+            let at::Feed { rev, index, .. } = RowKey::decode(key)?;
             let FeedRow { body } = FeedRow::from_bytes(value)?;
-            let shown = shown(read, room, name, rev, body)?;
+            let shown = render(read, room, name, rev, body)?;
             items.extend(shown.map(|body| Item { rev, index, body }));
         }
         match rows.last() {

@@ -5,17 +5,17 @@ use std::ops::Range;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::codec::Since;
 use crate::entity::Message;
 use crate::history::StoredPage;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::mentions::{self, Site};
-use crate::query::{Ask, Listed, State, check_limit, is_long};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::mentions::{self, MessageLocation};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long};
 use crate::read::Reader;
-use crate::receipts::Reading;
+use crate::receipts::ReadState;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{MemberRow, RoomTailRow, Row};
@@ -24,11 +24,11 @@ use crate::view::View;
 use crate::{bans, names};
 
 /// The maximum number of a member's receipts for removed threads that are deleted each time the member reads a thread.
-const THREADS_FORGOTTEN_MAX: usize = 10;
+const STALE_RECEIPTS_REMOVED_MAX: usize = 10;
 /// The maximum number of the reader's mentions, newest first, that are checked when a thread is marked as read.
-const CALLS_READ_MAX: usize = 1000;
+const MENTIONS_READ_MAX: usize = 1000;
 /// The number of mentions read per scan where there is no index by thread.
-const CALLS_AT_ONCE: usize = 20;
+const MENTIONS_PER_SCAN: usize = 20;
 
 /// The summary of a thread, keyed by its root message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -52,14 +52,14 @@ impl ThreadRow {
 
 /// An entry in the index of a thread's replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct AnswerRow {
+pub struct ReplyRow {
     /// The reply's number within its thread, starting at 1.
     number: u64,
 }
 
 /// Maps the last reply of a thread to the thread, so that threads can be listed by latest activity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct LastAnswerRow {
+pub struct LastReplyRow {
     thread: Seq,
 }
 
@@ -80,7 +80,7 @@ pub(crate) fn check<V: View>(
 ) -> Result<(), Stop> {
     let known = (tail.first_seq..=tail.last_seq).contains(&thread);
     let message = match known {
-        true => context.read_once(at::Message { room, seq: thread })?,
+        true => context.read_uncached(at::Message { room, seq: thread })?,
         false => None,
     };
     match message {
@@ -94,7 +94,7 @@ pub(crate) fn check<V: View>(
 
 /// Adds the message `seq` to the thread, and marks the thread as read for its sender. Returns whether that cleared any
 /// unread mention of the sender.
-pub(crate) fn answer<V: View>(
+pub(crate) fn add_reply<V: View>(
     context: &mut Context<'_, V>,
     (room, tail): (RoomId, &RoomTailRow),
     thread: Seq,
@@ -113,8 +113,8 @@ pub(crate) fn answer<V: View>(
         unindexed_through: context.since(Some(before.map_or(Seq(0), |before| before.unindexed_through()))),
     };
     context.put(at::Thread { room, seq: thread }, &row);
-    context.put(at::LastAnswer { room, seq }, &LastAnswerRow { thread });
-    context.put(at::Answer { room, thread, seq }, &AnswerRow { number });
+    context.put(at::LastAnswer { room, seq }, &LastReplyRow { thread });
+    context.put(at::Answer { room, thread, seq }, &ReplyRow { number });
     match context.read().member(room, sender, name)? {
         Some(member) => {
             let read = put_read(
@@ -124,17 +124,17 @@ pub(crate) fn answer<V: View>(
                 (room, thread, &row),
                 ThreadReadRow { seq, number },
             )?;
-            Ok(read.is_called)
+            Ok(read.cleared_mentions)
         }
         None => Ok(false),
     }
 }
 
 /// The effects of marking a thread as read.
-struct HasRead {
+struct ReadEffects {
     further: bool,
     /// Whether any unread mention of the member was cleared.
-    is_called: bool,
+    cleared_mentions: bool,
 }
 
 /// Marks the thread as read up to `row.seq`, and clears the member's mentions up to that reply.
@@ -144,7 +144,7 @@ fn put_read<V: View>(
     member: &MemberRow,
     (room, thread, all): (RoomId, Seq, &ThreadRow),
     row: ThreadReadRow,
-) -> Result<HasRead, Fatal> {
+) -> Result<ReadEffects, Fatal> {
     let user = member.user;
     let place = |thread| at::ThreadRead { room, user, thread }.encode(context.space);
     let before = context.read().row(at::ThreadRead { room, user, thread })?;
@@ -152,29 +152,32 @@ fn put_read<V: View>(
     if further {
         // Also delete a few of the member's receipts for threads that retention has removed.
         let (from, to) = (place(Seq(0)), place(tail.first_seq));
-        for (key, _) in context.state.scan(&from, &to, false, THREADS_FORGOTTEN_MAX)? {
+        for (key, _) in context.state.scan(&from, &to, false, STALE_RECEIPTS_REMOVED_MAX)? {
             context.delete(at::ThreadRead::decode(&key)?);
         }
         context.put(at::ThreadRead { room, user, thread }, &row);
     }
-    let behind = Reading::of(tail, member).read.max(thread);
+    let behind = ReadState::of(tail, member).read.max(thread);
     let unindexed = Seq(behind.0 + 1)..Seq(row.seq.min(all.unindexed_through()).0 + 1);
-    let mut calls = unindexed_calls(context, (room, thread), user, unindexed)?;
-    calls.extend(indexed_calls(context, (room, thread), user, row.seq)?);
+    let mut calls = unindexed_mentions(context, (room, thread), user, unindexed)?;
+    calls.extend(indexed_mentions(context, (room, thread), user, row.seq)?);
     let is_called = calls.iter().any(|seq| *seq > behind);
     // Mentions that the member has already read in the room are not counted, so deleting only those is not worth a
     // revision.
     if further || is_called {
         for seq in calls {
             let thread = Some(thread);
-            mentions::delete(context, Site { room, thread, seq }, user);
+            mentions::delete(context, MessageLocation { room, thread, seq }, user);
         }
     }
-    Ok(HasRead { further, is_called })
+    Ok(ReadEffects {
+        further,
+        cleared_mentions: is_called,
+    })
 }
 
-/// Returns the newest [`CALLS_READ_MAX`] replies up to `last` that mention the user, from the index by thread.
-fn indexed_calls<V: View>(
+/// Returns the newest [`MENTIONS_READ_MAX`] replies up to `last` that mention the user, from the index by thread.
+fn indexed_mentions<V: View>(
     context: &Context<'_, V>,
     (room, thread): (RoomId, Seq),
     user: UserId,
@@ -189,15 +192,15 @@ fn indexed_calls<V: View>(
         }
         .encode(context.space)
     });
-    let rows = context.state.scan(&from, &to, true, CALLS_READ_MAX)?;
+    let rows = context.state.scan(&from, &to, true, MENTIONS_READ_MAX)?;
     rows.iter()
         .map(|(key, _)| Ok(at::ThreadMention::decode(key)?.seq))
         .collect()
 }
 
 /// Returns the thread's replies that mention the user, without the index by thread. Only the user's newest
-/// [`CALLS_READ_MAX`] mentions within `seqs` are considered.
-fn unindexed_calls<V: View>(
+/// [`MENTIONS_READ_MAX`] mentions within `seqs` are considered.
+fn unindexed_mentions<V: View>(
     context: &Context<'_, V>,
     (room, thread): (RoomId, Seq),
     user: UserId,
@@ -210,15 +213,15 @@ fn unindexed_calls<V: View>(
     };
     let answer = |seq| at::Answer { room, thread, seq }.encode(context.space);
     let (mut found, mut end) = (Vec::new(), seqs.end);
-    for _ in 0..CALLS_READ_MAX.div_ceil(CALLS_AT_ONCE) {
-        let calls = newest_calls(seqs.start, end, CALLS_AT_ONCE)?;
+    for _ in 0..MENTIONS_READ_MAX.div_ceil(MENTIONS_PER_SCAN) {
+        let calls = newest_calls(seqs.start, end, MENTIONS_PER_SCAN)?;
         for &seq in &calls {
             if context.state.get_once(&answer(seq))?.is_some() {
                 found.push(seq);
             }
         }
         // Continue at the thread's previous reply. The mentions in between are outside this thread, so skip them all.
-        let Some(&oldest) = calls.get(CALLS_AT_ONCE - 1) else {
+        let Some(&oldest) = calls.get(MENTIONS_PER_SCAN - 1) else {
             break;
         };
         match context.state.scan(&answer(seqs.start), &answer(oldest), true, 1)?.pop() {
@@ -228,7 +231,7 @@ fn unindexed_calls<V: View>(
     }
     // The mentions that were skipped count towards the limit too.
     if let Some(&oldest) = found.last() {
-        let counted = newest_calls(oldest, seqs.end, CALLS_READ_MAX)?;
+        let counted = newest_calls(oldest, seqs.end, MENTIONS_READ_MAX)?;
         found.retain(|seq| Some(seq) >= counted.last());
     }
     Ok(found)
@@ -243,7 +246,7 @@ pub struct ReadThread {
 }
 
 impl Rules for ReadThread {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: RECEIPTS,
         long: false,
         frees_space: false,
@@ -253,13 +256,13 @@ impl Rules for ReadThread {
         names::check("room", &self.room)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        let (read, user) = (context.read(), context.who.id);
-        let found = read.room_in_path(&self.room)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, user) = (context.read(), context.caller.id);
+        let found = read.require_room(&self.room)?;
         let (room, thread) = (found.room, self.thread);
-        let all = thread_in_path(&read, room, &self.room, thread)?;
-        bans::check(&read, &context.who, &self.room, &found)?;
-        let Some(member) = read.member(room, user, &context.who.name)? else {
+        let all = require_thread(&read, room, &self.room, thread)?;
+        bans::check(&read, &context.caller, &self.room, &found)?;
+        let Some(member) = read.member(room, user, &context.caller.name)? else {
             return Err(Refusal::NotAMember { room: self.room }.into());
         };
         context.check_conditions(Some(member.rev))?;
@@ -272,10 +275,10 @@ impl Rules for ReadThread {
         let (from, to) = (place(Seq(0)), place(Seq(self.seq.0.saturating_add(1))));
         let last = read.view.scan(&from, &to, true, 1)?.pop();
         let Some((key, value)) = last else {
-            return Ok(Done::new(Changed));
+            return Ok(Applied::new(Changed));
         };
         let seq = at::Answer::decode(&key)?.seq;
-        let number = AnswerRow::from_bytes(&value).map_err(Fatal::from)?.number;
+        let number = ReplyRow::from_bytes(&value).map_err(Fatal::from)?.number;
         let mut tail = read.tail(room)?;
         let read = put_read(
             context,
@@ -284,16 +287,16 @@ impl Rules for ReadThread {
             (room, thread, &all),
             ThreadReadRow { seq, number },
         )?;
-        if read.further || read.is_called {
-            tail.told.0 = context.rev;
+        if read.further || read.cleared_mentions {
+            tail.feed_rev.0 = context.rev;
             context.put(at::RoomTail { room }, &tail);
             context.touch(Touched::Receipt { room, user });
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
-fn thread_in_path<V: View + ?Sized>(
+fn require_thread<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     name: &str,
@@ -319,7 +322,7 @@ pub struct Thread {
     pub unread: u64,
 }
 
-fn shown<V: View + ?Sized>(
+fn render<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     name: &str,
@@ -330,7 +333,7 @@ fn shown<V: View + ?Sized>(
     let seen = read.row(at::ThreadRead { room, user, thread })?;
     Ok(Thread {
         message: read
-            .must(at::Message { room, seq: thread })?
+            .require(at::Message { room, seq: thread })?
             .entity(name.to_owned(), thread),
         replies: row.replies,
         last_seq: row.last_seq,
@@ -348,8 +351,8 @@ pub struct ListThreads {
     pub limit: u32,
 }
 
-impl Ask for ListThreads {
-    type Answer = Listed<Thread, Seq>;
+impl TypedQuery for ListThreads {
+    type Answer = ListPage<Thread, Seq>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit.saturating_mul(4))
@@ -360,24 +363,24 @@ impl Ask for ListThreads {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.room_in_path(&self.room)?;
-        read.check_inside(who, &self.room, &found)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
-        let range = Group::of::<at::LastAnswer>(room).range(read.space);
+        let range = KeyGroup::of::<at::LastAnswer>(room).range(read.space);
         let to = self
             .after
             .map_or(range.end, |seq| at::LastAnswer { room, seq }.encode(read.space));
         let limit = self.limit as usize;
         let rows = read.view.scan(&range.start, &to, true, limit + 1)?;
         let threads = rows.iter().take(limit).map(|(_, value)| {
-            let LastAnswerRow { thread } = LastAnswerRow::from_bytes(value)?;
-            let row = read.must(at::Thread { room, seq: thread })?;
-            shown(read, room, &self.room, thread, row, who.id)
+            let LastReplyRow { thread } = LastReplyRow::from_bytes(value)?;
+            let row = read.require(at::Thread { room, seq: thread })?;
+            render(read, room, &self.room, thread, row, who.id)
         });
         let items: Vec<Thread> = threads.collect::<Result<_, Fatal>>()?;
         let next = items.last().filter(|_| rows.len() > limit).map(|last| last.last_seq);
-        Ok(Listed { items, next })
+        Ok(ListPage { items, next })
     }
 }
 
@@ -393,10 +396,10 @@ pub struct GetThread {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ThreadPage {
     pub thread: Thread,
-    pub answers: Listed<Message, Seq>,
+    pub answers: ListPage<Message, Seq>,
 }
 
-impl Ask for GetThread {
+impl TypedQuery for GetThread {
     type Answer = ThreadPage;
 
     fn may_take_long(&self) -> bool {
@@ -408,24 +411,24 @@ impl Ask for GetThread {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<ThreadPage, Stop> {
-        let found = read.room_in_path(&self.room)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ThreadPage, Stop> {
+        let found = read.require_room(&self.room)?;
         let (room, thread) = (found.room, self.thread);
-        let row = thread_in_path(read, room, &self.room, thread)?;
-        read.check_inside(who, &self.room, &found)?;
+        let row = require_thread(read, room, &self.room, thread)?;
+        read.check_room_access(who, &self.room, &found)?;
         let place = |seq| at::Answer { room, thread, seq }.encode(read.space);
         let from = place(Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1))));
         let limit = self.limit as usize;
         let rows = read.view.scan(&from, &place(Seq(u64::MAX)), false, limit + 1)?;
         let answers = rows.iter().take(limit).map(|(key, _)| {
             let seq = at::Answer::decode(key)?.seq;
-            Ok(read.must(at::Message { room, seq })?.entity(self.room.clone(), seq))
+            Ok(read.require(at::Message { room, seq })?.entity(self.room.clone(), seq))
         });
         let items: Vec<Message> = answers.collect::<Result<_, Fatal>>()?;
         let next = items.last().filter(|_| rows.len() > limit).map(|last| last.seq);
         Ok(ThreadPage {
-            thread: shown(read, room, &self.room, thread, row, who.id)?,
-            answers: Listed { items, next },
+            thread: render(read, room, &self.room, thread, row, who.id)?,
+            answers: ListPage { items, next },
         })
     }
 }

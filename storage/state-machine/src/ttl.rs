@@ -18,7 +18,7 @@ impl Ttl {
         }
     }
 
-    pub(crate) fn is_over(self, now_ms: u64) -> bool {
+    pub(crate) fn is_expired(self, now_ms: u64) -> bool {
         self.expires_ms <= now_ms
     }
 

@@ -9,7 +9,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Done, Replay, Response, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Response, Rules};
 use crate::command::{Caller, Command, Patch};
 use crate::ids::{Revision, Seq};
 use crate::keys::at;
@@ -17,7 +17,7 @@ use crate::limits::BATCH_MESSAGES_MAX;
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::Decided;
+use crate::rows::StoredResult;
 use crate::version::BUS;
 use crate::view::View;
 use crate::{audit, locks, names, records};
@@ -74,7 +74,7 @@ pub struct Transacted {
     /// The revision of the last change, or the store's revision if nothing changed.
     pub rev: Revision,
     /// The results in the form that an idempotency record stores. Empty if the request had no key.
-    kept: Vec<Decided>,
+    stored_results: Vec<StoredResult>,
 }
 
 /// Returns whether a command may be an operation of a transaction. All of these commands accept an idempotency key.
@@ -125,7 +125,7 @@ pub fn operation_name(succeeded: bool, index: usize) -> String {
 }
 
 impl Rules for Transact {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: true,
         frees_space: false,
@@ -135,18 +135,18 @@ impl Rules for Transact {
         check_count("conditions", self.conditions.len(), CONDITIONS_MAX)?;
         for (index, condition) in self.conditions.iter().enumerate() {
             let checked = condition.subject.check();
-            checked.map_err(|wrong| within(&format!("if[{index}]"), wrong))?;
+            checked.map_err(|wrong| with_prefix(&format!("if[{index}]"), wrong))?;
         }
         check_branch(true, &mut self.then)?;
         check_branch(false, &mut self.otherwise)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Transacted>, Stop> {
-        context.who.check_bus()?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Transacted>, Stop> {
+        context.caller.check_bus()?;
         context.check_conditions(None)?;
         context.drop_conditions();
         // Store the clock, so that no later read sees something as live that a condition found expired.
-        context.keep_clock();
+        context.persist_clock();
         let mut succeeded = true;
         for condition in &self.conditions {
             succeeded = succeeded && condition.holds(&context.read(), context.now_ms())?;
@@ -158,27 +158,27 @@ impl Rules for Transact {
             results.push(result);
             kept.extend(decided);
         }
-        Ok(Done::new(Transacted {
+        Ok(Applied::new(Transacted {
             succeeded,
             results,
             rev: context.system.revision,
-            kept,
+            stored_results: kept,
         }))
     }
 }
 
-impl Again for Transact {
-    fn keep(answer: &Transacted, _now_ms: u64) -> Decided {
-        Decided::Transacted {
+impl Idempotent for Transact {
+    fn to_record(answer: &Transacted, _now_ms: u64) -> StoredResult {
+        StoredResult::Transacted {
             succeeded: answer.succeeded,
-            kept: answer.kept.clone(),
+            kept: answer.stored_results.clone(),
             rev: answer.rev,
         }
     }
 
     /// Answers a retry. Each operation answers as it would if it were retried alone.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Transacted, Stop> {
-        let Decided::Transacted { succeeded, kept, rev } = kept else {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Transacted, Stop> {
+        let StoredResult::Transacted { succeeded, kept, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
         let operations = if succeeded { &self.then } else { &self.otherwise };
@@ -194,7 +194,7 @@ impl Again for Transact {
             succeeded,
             results,
             rev,
-            kept,
+            stored_results: kept,
         })
     }
 }
@@ -228,23 +228,23 @@ impl Condition {
                 Some(room) => read.row(at::Message { room, seq: *seq })?.map(|row| row.rev),
                 None => None,
             },
-            Subject::Lock { lock } => return locks::is_at(read, lock, self.rev, now_ms),
+            Subject::Lock { lock } => return locks::matches_revision(read, lock, self.rev, now_ms),
         };
         Ok(found == self.rev)
     }
 }
 
 /// Runs one operation, and ends its revision.
-fn run<V: View>(context: &mut Context<'_, V>, operation: Command) -> Result<(Response, Option<Decided>), Stop> {
+fn run<V: View>(context: &mut Context<'_, V>, operation: Command) -> Result<(Response, Option<StoredResult>), Stop> {
     // An earlier operation may have given the caller another name or role.
-    if !context.who.is_root() {
-        let caller = match context.who.session {
+    if !context.caller.is_root() {
+        let caller = match context.caller.session {
             Some((token, _)) => Caller::Session(token),
-            None => Caller::User(context.who.name.clone()),
+            None => Caller::User(context.caller.name.clone()),
         };
-        context.who = context.read().who(&caller, context.now_ms())?;
+        context.caller = context.read().authenticate(&caller, context.now_ms())?;
     }
-    let audit = audit::Pending::of(&context.read(), &context.who, &context.request_id, &operation)?;
+    let audit = audit::PendingRecord::of(&context.read(), &context.caller, &context.request_id, &operation)?;
     let before = context.system.revision;
     let ran = context.run(operation, context.key.is_some())?;
     context.next_revision();
@@ -252,7 +252,7 @@ fn run<V: View>(context: &mut Context<'_, V>, operation: Command) -> Result<(Res
     if let Some(audit) = audit.filter(|_| rev > before) {
         audit.write(context.state, context.space, (rev, context.wall_ms), &ran.response)?;
     }
-    Ok((ran.response, ran.kept))
+    Ok((ran.response, ran.dedup_result))
 }
 
 fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejection> {
@@ -267,7 +267,7 @@ fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejec
             true => operation.check(),
             false => Err(Rejection::new(Code::BadRequest, "not allowed in a transaction")),
         };
-        checked.map_err(|wrong| within(&operation_name(succeeded, index), wrong))?;
+        checked.map_err(|wrong| with_prefix(&operation_name(succeeded, index), wrong))?;
     }
     // Limit the total, so that a transaction takes no longer than the largest batch.
     check_count("messages", messages, BATCH_MESSAGES_MAX)
@@ -281,7 +281,7 @@ fn check_count(what: &str, count: usize, max: usize) -> Result<(), Rejection> {
     Ok(())
 }
 
-fn within(part: &str, wrong: Rejection) -> Rejection {
+fn with_prefix(part: &str, wrong: Rejection) -> Rejection {
     Rejection::new(wrong.code, format!("{part}: {}", wrong.detail))
 }
 

@@ -3,12 +3,12 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::ids::Revision;
 use crate::journal::Touched;
 use crate::keys::at;
-use crate::own::{self, Own};
-use crate::query::{Ask, State};
+use crate::own::{self, PrivateEvent};
+use crate::query::{QueryContext, TypedQuery};
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::version::USER_DATA;
@@ -65,7 +65,7 @@ pub(crate) fn canonical(value: &str) -> Result<String, Rejection> {
 }
 
 impl Rules for PutData {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: USER_DATA,
         long: false,
         frees_space: false,
@@ -79,9 +79,9 @@ impl Rules for PutData {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let Self { key, value } = self;
-        let user = context.who.id;
+        let user = context.caller.id;
         let mut row = context.read().row(at::DataKeys { user })?.unwrap_or_default();
         let place = row.keys.binary_search_by(|known| known.key.as_str().cmp(&key));
         if place.is_err() && value.is_none() {
@@ -91,7 +91,8 @@ impl Rules for PutData {
         let data = at::Data { user, key: &key };
         match (place, &value) {
             (place, None) => {
-                row.keys.remove(place.expect("deleting a missing key was refused above"));
+                row.keys
+                    .remove(place.expect("deleting a missing key was refused above"));
                 context.delete(data);
             }
             (place, Some(value)) => {
@@ -102,9 +103,9 @@ impl Rules for PutData {
                 };
                 match place {
                     Ok(place) => {
-                        let before = context.read().must(data)?;
+                        let before = context.read().require(data)?;
                         if before.value == *value {
-                            return Ok(Done::new(Changed));
+                            return Ok(Applied::new(Changed));
                         }
                         row.keys[place] = known;
                     }
@@ -119,9 +120,9 @@ impl Rules for PutData {
             }
         }
         context.put(at::DataKeys { user }, &row);
-        own::note(context, user, Own::Data { key })?;
+        own::record(context, user, PrivateEvent::Data { key })?;
         context.touch(Touched::Data { user });
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -129,7 +130,7 @@ impl Rules for PutData {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListData;
 
-impl Ask for ListData {
+impl TypedQuery for ListData {
     type Answer = Vec<DataKey>;
 
     fn may_take_long(&self) -> bool {
@@ -140,7 +141,7 @@ impl Ask for ListData {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<DataKey>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<DataKey>, Stop> {
         Ok(read.row(at::DataKeys { user: who.id })?.unwrap_or_default().keys)
     }
 }
@@ -158,7 +159,7 @@ pub struct Data {
     pub rev: Revision,
 }
 
-impl Ask for GetData {
+impl TypedQuery for GetData {
     type Answer = Data;
 
     fn may_take_long(&self) -> bool {
@@ -169,12 +170,12 @@ impl Ask for GetData {
         names::check("key", &self.key)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Data, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Data, Stop> {
         let (user, key) = (who.id, &self.key);
         let Some(DataRow { value }) = read.row(at::Data { user, key })? else {
             return Err(Refusal::NoData { key: key.clone() }.into());
         };
-        let keys = read.must(at::DataKeys { user })?.keys;
+        let keys = read.require(at::DataKeys { user })?.keys;
         let known = keys.into_iter().find(|known| known.key == *key);
         let rev = known
             .ok_or_else(|| Fatal::Corrupt(format!("data of user {user} has no key")))?
@@ -187,7 +188,7 @@ impl Ask for GetData {
 mod tests {
     use super::*;
     use crate::ids::{SpaceId, UserId};
-    use crate::keys::Place;
+    use crate::keys::RowKey;
     use crate::rows::Row;
 
     /// The stored encoding must never change.

@@ -8,22 +8,22 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
 use crate::codec::Since;
 use crate::command::Patch;
 use crate::entity::{RoomKind, User, UserRole};
 use crate::event::EventBody;
 use crate::ids::{Revision, UserId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USERS_FOUND_MAX};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
-use crate::read::{Named, Who};
-use crate::refusal::{Gone, Refusal, RootsOnly};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::read::{AuthenticatedCaller, ResolvedUser};
+use crate::refusal::{EntityKind, PrivilegedAction, Refusal};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
-use crate::rows::{AdminRow, Decided, FormerNameRow, RoomNameRow, Row, UserNameRow, UserRoomRow, UserRow};
-use crate::sessions::{self, Spared};
-use crate::version::{ALL_ROOMS_NAMED, ROLES_NAMES, VERSION_FIRST};
+use crate::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, StoredResult, UserNameRow, UserRoomRow, UserRow};
+use crate::sessions::{self, KeepSession};
+use crate::version::{LAST_OWNER_LISTS_ROOMS, ROLES_AND_RENAMES, VERSION_FIRST};
 use crate::view::View;
 use crate::{attributes, fields, files, identities, invitations, keys, members, names, new_password, push};
 
@@ -46,7 +46,7 @@ pub struct CreateUser {
 }
 
 impl Rules for CreateUser {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: false,
         frees_space: false,
@@ -60,22 +60,22 @@ impl Rules for CreateUser {
         fields::make_canonical(&mut self.attributes)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<User>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
         create(context, self)
     }
 }
 
-impl Again for CreateUser {
-    fn keep(user: &User, _now_ms: u64) -> Decided {
-        Decided::UserCreated {
+impl Idempotent for CreateUser {
+    fn to_record(user: &User, _now_ms: u64) -> StoredResult {
+        StoredResult::UserCreated {
             id: user.id,
             rev: user.rev,
             at_ms: user.created_at_ms,
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<User, Stop> {
-        let Decided::UserCreated { id, rev, at_ms } = kept else {
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<User, Stop> {
+        let StoredResult::UserCreated { id, rev, at_ms } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
         Ok(User {
@@ -108,7 +108,7 @@ pub struct UpdateUser {
 }
 
 impl Rules for UpdateUser {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         // A rename rewrites all of the user's memberships.
         long: true,
@@ -125,27 +125,31 @@ impl Rules for UpdateUser {
         fields::make_canonical_patch(&mut self.attributes)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<User>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
         update(context, self)
     }
 }
 
-impl Again for UpdateUser {
-    fn keep(user: &User, _now_ms: u64) -> Decided {
-        Decided::UserUpdated {
+impl Idempotent for UpdateUser {
+    fn to_record(user: &User, _now_ms: u64) -> StoredResult {
+        StoredResult::UserUpdated {
             id: user.id,
             rev: user.rev,
         }
     }
 
     /// Answers a retry with the user's current state, because the original answer is not stored.
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<User, Stop> {
-        let Decided::UserUpdated { id, rev } = kept else {
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<User, Stop> {
+        let StoredResult::UserUpdated { id, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
         match now.read().row(at::User { user: id })? {
             Some(row) => Ok(UserRow::entity(row, id)),
-            None => Err(Refusal::GoneSince { what: Gone::User, rev }.into()),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::User,
+                rev,
+            }
+            .into()),
         }
     }
 }
@@ -156,7 +160,7 @@ pub struct DeleteUser {
 }
 
 impl Rules for DeleteUser {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: true,
         frees_space: true,
@@ -166,7 +170,7 @@ impl Rules for DeleteUser {
         names::check("user", &self.user)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         delete(context, &self.user)
     }
 }
@@ -176,7 +180,7 @@ pub struct GetUser {
     pub user: String,
 }
 
-impl Ask for GetUser {
+impl TypedQuery for GetUser {
     type Answer = User;
 
     fn may_take_long(&self) -> bool {
@@ -187,9 +191,9 @@ impl Ask for GetUser {
         names::check("user", &self.user)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<User, Stop> {
-        let Named { id, .. } = read.user_in_path(&self.user)?;
-        Ok(shown(read.user(id)?, id, who))
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<User, Stop> {
+        let ResolvedUser { id, .. } = read.require_user(&self.user)?;
+        Ok(render(read.user(id)?, id, who))
     }
 }
 
@@ -200,8 +204,8 @@ pub struct ListUsers {
     pub limit: u32,
 }
 
-impl Ask for ListUsers {
-    type Answer = Listed<User>;
+impl TypedQuery for ListUsers {
+    type Answer = ListPage<User>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -211,7 +215,7 @@ impl Ask for ListUsers {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<User>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<User>, Stop> {
         let after = self
             .after
             .as_deref()
@@ -221,9 +225,9 @@ impl Ask for ListUsers {
             if former.0 {
                 return Ok(None);
             }
-            Ok(Some(shown(read.user(id)?, id, who)))
+            Ok(Some(render(read.user(id)?, id, who)))
         };
-        let users = list(read, Group::all::<at::UserName>(), after, self.limit, user, |last| {
+        let users = list(read, KeyGroup::all::<at::UserName>(), after, self.limit, user, |last| {
             last.user.clone()
         })?;
         Ok(users)
@@ -237,7 +241,7 @@ pub struct FindUsers {
     pub ids: Vec<UserId>,
 }
 
-impl Ask for FindUsers {
+impl TypedQuery for FindUsers {
     type Answer = Vec<User>;
 
     fn may_take_long(&self) -> bool {
@@ -245,14 +249,14 @@ impl Ask for FindUsers {
     }
 
     fn check(&self) -> Result<(), Rejection> {
-        if self.names.len() + self.ids.len() > USERS_FOUND_MAX {
-            let detail = format!("at most {USERS_FOUND_MAX} users can be looked up at once");
+        if self.names.len() + self.ids.len() > USER_LOOKUP_MAX {
+            let detail = format!("at most {USER_LOOKUP_MAX} users can be looked up at once");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         self.names.iter().try_for_each(|name| names::check("name", name))
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<User>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<User>, Stop> {
         let mut users: Vec<User> = Vec::new();
         let mut ids = Vec::with_capacity(self.names.len() + self.ids.len());
         for name in &self.names {
@@ -263,7 +267,7 @@ impl Ask for FindUsers {
             if users.iter().all(|user| user.id != id)
                 && let Some(row) = read.row(at::User { user: id })?
             {
-                users.push(shown(row, id, who));
+                users.push(render(row, id, who));
             }
         }
         Ok(users)
@@ -271,7 +275,7 @@ impl Ask for FindUsers {
 }
 
 /// Renders a user for the caller. Only that user and admins see the e-mail address.
-fn shown(row: UserRow, id: UserId, who: &Who) -> User {
+fn render(row: UserRow, id: UserId, who: &AuthenticatedCaller) -> User {
     let mut user = row.entity(id);
     if !who.is_admin() && who.id != id {
         user.email = None;
@@ -294,7 +298,7 @@ pub struct Me {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WhoAmI;
 
-impl Ask for WhoAmI {
+impl TypedQuery for WhoAmI {
     type Answer = Me;
 
     fn may_take_long(&self) -> bool {
@@ -305,7 +309,7 @@ impl Ask for WhoAmI {
         Ok(())
     }
 
-    fn answer(&mut self, State { who, .. }: &State<'_>) -> Result<Me, Stop> {
+    fn answer(&mut self, QueryContext { who, .. }: &QueryContext<'_>) -> Result<Me, Stop> {
         Ok(Me {
             user: who.name.clone(),
             id: who.id,
@@ -322,7 +326,7 @@ pub struct GetPasswordHash {
     pub user: String,
 }
 
-impl Ask for GetPasswordHash {
+impl TypedQuery for GetPasswordHash {
     type Answer = Option<String>;
 
     fn may_take_long(&self) -> bool {
@@ -333,9 +337,9 @@ impl Ask for GetPasswordHash {
         names::check("user", &self.user)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Option<String>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<String>, Stop> {
         if !who.is_root() {
-            return Err(RootsOnly::ReadCredentials.into());
+            return Err(PrivilegedAction::ReadCredentials.into());
         }
         match read.user_named(&self.user)? {
             Some(user) => Ok(read.user(user.id)?.password_hash),
@@ -346,7 +350,7 @@ impl Ask for GetPasswordHash {
 
 // ---- Helpers ----
 
-fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<Done<User>, Stop> {
+fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<Applied<User>, Stop> {
     let CreateUser {
         user: name,
         display_name,
@@ -354,8 +358,8 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         password_hash,
         attributes,
     } = command;
-    if !context.who.is_admin() {
-        return Err(RootsOnly::CreateUser.into());
+    if !context.caller.is_admin() {
+        return Err(PrivilegedAction::CreateUser.into());
     }
     let existing = context.read().user_named(&name)?;
     let existing_rev = existing
@@ -380,7 +384,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         avatar: Since(None),
     };
     let id = add(context, &row);
-    Ok(Done::new(row.entity(id)))
+    Ok(Applied::new(row.entity(id)))
 }
 
 fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> UserId {
@@ -409,7 +413,7 @@ impl NewUser {
 }
 
 /// Creates a user without a password. The name must not be taken.
-pub(crate) fn make<V: View>(context: &mut Context<'_, V>, new: NewUser) -> Named {
+pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser) -> ResolvedUser {
     let NewUser {
         user: name,
         display_name,
@@ -428,10 +432,10 @@ pub(crate) fn make<V: View>(context: &mut Context<'_, V>, new: NewUser) -> Named
     };
     let id = add(context, &row);
     let (name, role) = (row.name, row.role.0);
-    Named { id, name, role }
+    ResolvedUser { id, name, role }
 }
 
-fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<Done<User>, Stop> {
+fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<Applied<User>, Stop> {
     let UpdateUser {
         user: name,
         display_name,
@@ -442,14 +446,14 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
         name: Since(new_name),
         avatar: Since(avatar),
     } = command;
-    let (needed, version) = (ROLES_NAMES, context.version);
+    let (needed, version) = (ROLES_AND_RENAMES, context.version);
     if version < needed && (role.is_some() || new_name.is_some() || avatar != Patch::Keep) {
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
-    let (id, before) = allowed(context, &name)?;
+    let (id, before) = authorize(context, &name)?;
     let role = role.filter(|role| *role != before.role.0);
-    if role.is_some() && !context.who.is_admin() {
-        return Err(RootsOnly::GiveRoles.into());
+    if role.is_some() && !context.caller.is_admin() {
+        return Err(PrivilegedAction::GiveRoles.into());
     }
     context.check_conditions(Some(before.rev))?;
     let mut row = before.clone();
@@ -467,10 +471,10 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
     patch(&mut row.email, email);
     patch(&mut row.avatar.0, avatar);
     // Removing the password always ends the user's sessions, even those of a user who never had a password.
-    let locked_out = version >= ROLES_NAMES && password_hash == Patch::Remove;
+    let locked_out = version >= ROLES_AND_RENAMES && password_hash == Patch::Remove;
     patch(&mut row.password_hash, password_hash);
     if let Some(role) = role {
-        give_role(context, id, &before, role)?;
+        set_role(context, id, &before, role)?;
         row.role = Since(role);
     }
     if row.name != before.name {
@@ -487,13 +491,13 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
         context.touch(Touched::User { user: id });
     }
     if locked_out || row.password_hash != before.password_hash {
-        new_password::forget(context, id)?;
-        sessions::end_all(context, id, Spared::Own)?;
+        new_password::delete_token(context, id)?;
+        sessions::end_all(context, id, KeepSession::Own)?;
     }
-    Ok(Done::new(row.entity(id)))
+    Ok(Applied::new(row.entity(id)))
 }
 
-fn give_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, role: UserRole) -> Result<(), Stop> {
+fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, role: UserRole) -> Result<(), Stop> {
     check_not_last_admin(context, now)?;
     match role {
         UserRole::Admin => context.put(at::Admin { user }, &AdminRow {}),
@@ -524,7 +528,7 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
     if taken.is_some() {
         context.delete(at::FormerName { user, name: to });
     }
-    let range = Group::of::<at::FormerName>(user).range(context.space);
+    let range = KeyGroup::of::<at::FormerName>(user).range(context.space);
     let former = context.state.scan(&range.start, &range.end, false, FORMER_NAMES_MAX)?;
     if former.len() == FORMER_NAMES_MAX {
         let (user, names_max) = (from.to_owned(), FORMER_NAMES_MAX as u64);
@@ -549,7 +553,7 @@ fn memberships<V: View>(
     user: UserId,
     name: &str,
 ) -> Result<Vec<(String, RoomNameRow)>, Stop> {
-    let range = Group::of::<at::UserRoom>(user).range(context.space);
+    let range = KeyGroup::of::<at::UserRoom>(user).range(context.space);
     let index = context
         .state
         .scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
@@ -560,7 +564,7 @@ fn memberships<V: View>(
     }
     let mut rooms = Vec::with_capacity(index.len());
     for (key, value) in index {
-        let at::UserRoom { room: name, .. } = Place::decode(&key)?;
+        let at::UserRoom { room: name, .. } = RowKey::decode(&key)?;
         let UserRoomRow { room } = UserRoomRow::from_bytes(&value).map_err(Fatal::from)?;
         // A very large room that was deleted may have left this row behind.
         if let Some(found) = context.read().room_named(name)?.filter(|found| found.room == room) {
@@ -572,10 +576,10 @@ fn memberships<V: View>(
 
 /// Refuses to remove the last admin. Root may do so, because it can appoint another one.
 fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
-    if context.who.is_root() || user.role.0 != UserRole::Admin {
+    if context.caller.is_root() || user.role.0 != UserRole::Admin {
         return Ok(());
     }
-    let range = Group::all::<at::Admin>().range(context.space);
+    let range = KeyGroup::all::<at::Admin>().range(context.space);
     match context.state.scan(&range.start, &range.end, false, 2)?.len() {
         2 => Ok(()),
         _ => Err(Refusal::LastAdmin {
@@ -587,8 +591,8 @@ fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Re
 
 /// Deletes the user and ends their memberships and sessions. Refuses (409) if the user is the last owner of a room that
 /// is not direct, or is in more rooms than one command may write to.
-fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Deleted>, Stop> {
-    let (id, row) = allowed(context, name)?;
+fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
+    let (id, row) = authorize(context, name)?;
     context.check_conditions(Some(row.rev))?;
     check_not_last_admin(context, &row)?;
     let name = row.name.as_str();
@@ -596,14 +600,14 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
     for (room_name, RoomNameRow { room, kind, .. }) in memberships(context, id, name)? {
         // A direct room remains with one member, even if the deleted user was its only owner.
         let may_be_last = kind == RoomKind::Direct;
-        match members::end(context, room, &room_name, name, may_be_last) {
-            Err(Stop::Refused(Refusal::LastOwner { room, .. })) if context.version >= ALL_ROOMS_NAMED => {
+        match members::end_membership(context, room, &room_name, name, may_be_last) {
+            Err(Stop::Refused(Refusal::LastOwner { room, .. })) if context.version >= LAST_OWNER_LISTS_ROOMS => {
                 owned.push(room);
                 continue;
             }
             ended => ended?,
         }
-        context.tell_and_record(
+        context.emit_and_record(
             room,
             EventBody::Member {
                 user: name.to_owned(),
@@ -622,8 +626,8 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
         }
         .into());
     }
-    context.delete_group(&Group::of::<at::UserRoom>(id));
-    let former = Group::of::<at::FormerName>(id).range(context.space);
+    context.delete_group(&KeyGroup::of::<at::UserRoom>(id));
+    let former = KeyGroup::of::<at::FormerName>(id).range(context.space);
     for (key, _) in context
         .state
         .scan(&former.start, &former.end, false, FORMER_NAMES_MAX)?
@@ -632,25 +636,25 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
             name: at::FormerName::decode(&key)?.name,
         });
     }
-    push::forget_of(context, id)?;
-    sessions::end_all(context, id, Spared::None)?;
+    push::remove_of_user(context, id)?;
+    sessions::end_all(context, id, KeepSession::None)?;
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
-    invitations::forget_of(context, id)?;
-    identities::forget_of(context, id)?;
+    invitations::delete_for_user(context, id)?;
+    identities::delete_for_user(context, id)?;
     for group in keys::of_user(id) {
         context.delete_if_any(&group)?;
     }
     context.delete(at::UserName { name });
     context.delete(at::User { user: id });
     context.touch(Touched::User { user: id });
-    Ok(Done::new(Deleted))
+    Ok(Applied::new(Deleted))
 }
 
 /// Returns the named user, if the caller is that user or an admin.
-pub(crate) fn allowed<V: View>(context: &Context<'_, V>, name: &str) -> Result<(UserId, UserRow), Stop> {
-    let Named { id, .. } = context.read().user_in_path(name)?;
-    if !context.who.is_admin() && context.who.id != id {
-        return Err(Refusal::OnlyTheUserHimself { user: name.to_owned() }.into());
+pub(crate) fn authorize<V: View>(context: &Context<'_, V>, name: &str) -> Result<(UserId, UserRow), Stop> {
+    let ResolvedUser { id, .. } = context.read().require_user(name)?;
+    if !context.caller.is_admin() && context.caller.id != id {
+        return Err(Refusal::OnlySelfOrAdmin { user: name.to_owned() }.into());
     }
     Ok((id, context.read().user(id)?))
 }

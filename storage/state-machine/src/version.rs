@@ -14,7 +14,7 @@
 //! | 5 | an index of the journal by kind of change; an index of mentions by thread |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
-//! - for a command, in its [`Traits`];
+//! - for a command, in its [`CommandProperties`];
 //! - for a rule, by comparing the constant with the version in the command's context;
 //! - for a field of a row, a command or an outcome, with [`crate::codec::Since`].
 //!
@@ -22,12 +22,12 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Again, Context, Done, Replay, Rules, Traits, VersionRaised};
+use crate::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, VersionRaised};
 use crate::command::{Caller, Envelope};
 use crate::keys::at;
-use crate::refusal::{Refusal, RootsOnly};
+use crate::refusal::{PrivilegedAction, Refusal};
 use crate::rejection::{Rejection, Stop};
-use crate::rows::{Decided, JournalStartRow, VersionRow};
+use crate::rows::{JournalStartRow, StoredResult, VersionRow};
 use crate::view::View;
 use crate::{changes, codec};
 
@@ -48,7 +48,7 @@ pub const LOCKS_SESSIONS_EDITS: u32 = 3;
 pub(crate) const REFUSALS_BY_KIND: u32 = 4;
 /// From this version on, the refusal to delete a user lists the rooms of which the user is the last owner, not only the
 /// first.
-pub(crate) const ALL_ROOMS_NAMED: u32 = 4;
+pub(crate) const LAST_OWNER_LISTS_ROOMS: u32 = 4;
 /// From this version on there is a journal.
 pub const JOURNAL: u32 = 4;
 
@@ -56,7 +56,7 @@ pub const JOURNAL: u32 = 4;
 pub(crate) const PINS_REACTIONS: u32 = 4;
 
 /// From this version on a session can be ended from another one.
-pub(crate) const SESSIONS_NAMED: u32 = 4;
+pub(crate) const SESSION_MANAGEMENT: u32 = 4;
 
 /// From this version on there are files.
 pub const FILES: u32 = 4;
@@ -68,7 +68,7 @@ pub(crate) const USER_DATA: u32 = 4;
 pub(crate) const NOTIFICATIONS: u32 = 4;
 
 /// From this version on users have roles, avatars and former names.
-pub(crate) const ROLES_NAMES: u32 = 4;
+pub(crate) const ROLES_AND_RENAMES: u32 = 4;
 
 /// From this version on, admins can issue password reset tokens.
 pub(crate) const PASSWORD_TOKENS: u32 = 4;
@@ -124,7 +124,7 @@ pub struct RaiseVersion {
 }
 
 impl Rules for RaiseVersion {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
         long: false,
         frees_space: false,
@@ -135,9 +135,9 @@ impl Rules for RaiseVersion {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<VersionRaised>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::RaiseVersion.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<VersionRaised>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::RaiseVersion.into());
         }
         context.check_conditions(None)?;
         let (version, to) = (context.version, self.to);
@@ -147,24 +147,24 @@ impl Rules for RaiseVersion {
         if version < JOURNAL && to >= JOURNAL {
             let after = context.system.revision;
             context.version = to;
-            context.put_unseen(at::JournalStart {}, &JournalStartRow { after });
+            context.put_invisible(at::JournalStart {}, &JournalStartRow { after });
         }
         if version < KIND_INDEX && to >= KIND_INDEX {
             changes::index::begin(context);
         }
-        context.put_unseen(at::Version {}, &VersionRow { version: to });
-        Ok(Done::new(VersionRaised { version: to }))
+        context.put_invisible(at::Version {}, &VersionRow { version: to });
+        Ok(Applied::new(VersionRaised { version: to }))
     }
 }
 
-impl Again for RaiseVersion {
-    fn keep(_: &VersionRaised, _now_ms: u64) -> Decided {
-        Decided::VersionRaised
+impl Idempotent for RaiseVersion {
+    fn to_record(_: &VersionRaised, _now_ms: u64) -> StoredResult {
+        StoredResult::VersionRaised
     }
 
-    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<VersionRaised, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<VersionRaised, Stop> {
         match kept {
-            Decided::VersionRaised => Ok(VersionRaised { version: self.to }),
+            StoredResult::VersionRaised => Ok(VersionRaised { version: self.to }),
             _ => Err(Refusal::KeyUsed.into()),
         }
     }

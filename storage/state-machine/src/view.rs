@@ -111,7 +111,7 @@ pub struct Overlay<V> {
     /// Cached reads from the base. Never stale, because the base does not change.
     cache: RefCell<RowCache>,
     /// The revision that consecutive receipts in the current log entry share.
-    shared: Option<Revision>,
+    shared_revision: Option<Revision>,
 }
 
 #[derive(Debug)]
@@ -151,23 +151,23 @@ impl<V: View> Overlay<V> {
             undo: Vec::new(),
             open: 0,
             cache: RefCell::new(cache),
-            shared: None,
+            shared_revision: None,
         }
     }
 
     /// Returns the revision that consecutive receipts share: see [`crate::apply`].
-    pub(crate) fn shared(&self) -> Option<Revision> {
-        self.shared
+    pub(crate) fn shared_revision(&self) -> Option<Revision> {
+        self.shared_revision
     }
 
-    pub(crate) fn share(&mut self, revision: Revision) {
-        self.shared = Some(revision);
+    pub(crate) fn share_revision(&mut self, revision: Revision) {
+        self.shared_revision = Some(revision);
     }
 
     /// Resets the shared revision at the end of a log entry, so that the state does not depend on how many entries a
     /// node writes at once.
     pub(crate) fn end_entry(&mut self) {
-        self.shared = None;
+        self.shared_revision = None;
     }
 
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
@@ -283,7 +283,7 @@ impl<V: View> Overlay<V> {
         });
         let changes: Vec<Change> = ranges.chain(writes).collect();
         let mut cache = self.cache.into_inner();
-        cache.follow(&changes);
+        cache.apply_changes(&changes);
         (changes, cache)
     }
 
@@ -337,7 +337,7 @@ impl<V: View> View for Overlay<V> {
             return show(value);
         }
         let value = self.base.get(key)?;
-        self.cache.borrow_mut().remember(key, &value);
+        self.cache.borrow_mut().insert(key, &value);
         show(&value)
     }
 

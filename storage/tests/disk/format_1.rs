@@ -10,7 +10,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use quorate_state_machine::View;
-use quorate_storage::check_agreement;
+use quorate_storage::check_consistency;
 use quorate_storage::log::{DiskLog, LogId, LogOptions, LogStore, Record};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
@@ -55,7 +55,7 @@ impl Opened {
             Arc::new(|why| panic!("{why}")),
         );
         let state = state.unwrap();
-        check_agreement(&dir, &log.state(), state.applied().unwrap().last, state.installed()).unwrap();
+        check_consistency(&dir, &log.state(), state.applied().unwrap().last, state.installed()).unwrap();
         Self {
             dir,
             log,

@@ -15,8 +15,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::http::Http;
-use super::sends::{Door, Placed, Senders};
-use super::stage::Stage;
+use super::sends::{Senders, SentMessage, Transport};
+use super::stage::Fixture;
 use crate::live::Live;
 use crate::plan::RATE_MAX;
 use crate::target::{Call, Fault};
@@ -29,12 +29,12 @@ const ACKNOWLEDGED_MAX: usize = 50_000_000;
 /// responding and they would only hang too.
 const IN_FLIGHT_MAX: usize = 4096;
 /// The pause between polls while waiting for a leader or for the nodes to be ready.
-const ASK_PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The time-out of one poll. A paused node accepts the request but never responds, so another node must be tried.
-const ASK_WITHIN: Duration = Duration::from_secs(1);
+const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 /// The page size for reading back, which is the largest that the API allows.
 const PAGE: u32 = 500;
-const TOLD_MAX: usize = 10;
+const DETAILS_MAX: usize = 10;
 
 /// Takes the leader out of service and restores it.
 pub trait Disturber: Send + Sync {
@@ -50,7 +50,7 @@ pub trait Disturber: Send + Sync {
 #[derive(Debug)]
 pub struct Failover {
     pub http: Arc<Http>,
-    pub stage: Arc<Stage>,
+    pub stage: Arc<Fixture>,
     pub rounds: usize,
     /// Sends per second. This also sets the resolution of the measured gaps.
     pub per_second: f64,
@@ -94,17 +94,17 @@ pub struct FailoverReport {
 
 /// The state shared by all sending tasks.
 #[derive(Debug)]
-struct Board {
+struct SharedState {
     senders: Senders,
     answer_within: Duration,
     live: Arc<Live>,
     /// Locked only briefly, never across an await.
-    seen: Mutex<Seen>,
+    stats: Mutex<SendStats>,
 }
 
 #[derive(Debug)]
-struct Seen {
-    acknowledged: Vec<Placed>,
+struct SendStats {
+    acknowledged: Vec<SentMessage>,
     last: Instant,
     /// The longest gap since the last call of `take_gap`.
     gap: Duration,
@@ -112,15 +112,15 @@ struct Seen {
     not_started: u64,
 }
 
-impl Board {
-    fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().expect("no holder of this lock panics")
+impl SharedState {
+    fn stats(&self) -> MutexGuard<'_, SendStats> {
+        self.stats.lock().expect("no holder of this lock panics")
     }
 
     async fn send(&self, call: Call) {
         let sent = self.senders.send_as(call, call.number);
         let answer = timeout(self.answer_within, sent).await;
-        let mut seen = self.seen();
+        let mut seen = self.stats();
         match answer.unwrap_or_else(|_| Err(Fault::code("no_answer"))) {
             Ok(placed) => {
                 seen.acknowledged(Instant::now());
@@ -140,7 +140,7 @@ impl Board {
 
     /// Returns the longest gap since the previous call, and resets it.
     fn take_gap(&self) -> Duration {
-        let mut seen = self.seen();
+        let mut seen = self.stats();
         // Include the gap that is still open.
         let open = Instant::now() - seen.last;
         std::mem::take(&mut seen.gap).max(open)
@@ -148,13 +148,13 @@ impl Board {
 
     /// Waits for an acknowledgement that arrives after `moment`.
     async fn acknowledged_after(&self, moment: Instant) {
-        while self.seen().last <= moment {
+        while self.stats().last <= moment {
             sleep(Duration::from_millis(1)).await;
         }
     }
 }
 
-impl Seen {
+impl SendStats {
     fn acknowledged(&mut self, now: Instant) {
         self.gap = self.gap.max(now - self.last);
         self.last = now;
@@ -178,12 +178,12 @@ impl Failover {
             self.per_second >= 10.0 && self.per_second <= RATE_MAX,
             "the rate must be from 10 to {RATE_MAX} per second"
         );
-        let board = Arc::new(Board {
+        let board = Arc::new(SharedState {
             // Nothing is retried, so idempotency keys are not needed.
-            senders: Senders::new(Door::Http(self.http.clone()), self.stage.clone(), false, false),
+            senders: Senders::new(Transport::Http(self.http.clone()), self.stage.clone(), false, false),
             answer_within: self.answer_within,
             live,
-            seen: Mutex::new(Seen {
+            stats: Mutex::new(SendStats {
                 acknowledged: Vec::new(),
                 last: Instant::now(),
                 gap: Duration::ZERO,
@@ -202,7 +202,7 @@ impl Failover {
 
     async fn all_rounds<D: Disturber>(
         &self,
-        board: &Board,
+        board: &SharedState,
         disturber: &D,
         say: &mut impl FnMut(&Round, usize),
     ) -> Result<(Vec<Round>, Duration)> {
@@ -220,14 +220,14 @@ impl Failover {
             say(&round, rounds.len() + 1);
             rounds.push(round);
             ensure!(
-                board.seen().acknowledged.len() < ACKNOWLEDGED_MAX,
+                board.stats().acknowledged.len() < ACKNOWLEDGED_MAX,
                 "more than {ACKNOWLEDGED_MAX} messages were acknowledged: use fewer rounds or a lower rate"
             );
         }
         Ok((rounds, calm_gap))
     }
 
-    async fn round<D: Disturber>(&self, board: &Board, disturber: &D) -> Result<Round> {
+    async fn round<D: Disturber>(&self, board: &SharedState, disturber: &D) -> Result<Round> {
         let until = Instant::now() + self.recover_within;
         let (leader_before, term_before) = self.leader(until, None).await?;
         board.take_gap();
@@ -254,7 +254,7 @@ impl Failover {
 
     /// Waits for a leader other than `not`, and returns its id and term.
     async fn leader(&self, until: Instant, not: Option<u64>) -> Result<(u64, u64)> {
-        let client = self.stage.client().with_times(ASK_WITHIN, ASK_WITHIN / 2);
+        let client = self.stage.client().with_times(POLL_TIMEOUT, POLL_TIMEOUT / 2);
         loop {
             if let Ok(Ok(cluster)) = timeout_at(until, client.cluster()).await
                 && let Some(leader) = cluster.leader
@@ -268,7 +268,7 @@ impl Failover {
                     None => bail!("no leader was elected within {:?}", self.recover_within),
                 }
             }
-            sleep(ASK_PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -287,15 +287,15 @@ impl Failover {
                     self.recover_within
                 );
             }
-            sleep(ASK_PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn report(&self, board: &Board, rounds: Vec<Round>, calm_gap: Duration) -> Result<FailoverReport> {
+    async fn report(&self, board: &SharedState, rounds: Vec<Round>, calm_gap: Duration) -> Result<FailoverReport> {
         let mut gaps: Vec<f64> = rounds.iter().map(|round| round.gap_ms).collect();
         gaps.sort_by(f64::total_cmp);
         let found = self.compare(board).await?;
-        let seen = board.seen();
+        let seen = board.stats();
         Ok(FailoverReport {
             median_gap_ms: median(&gaps),
             max_gap_ms: gaps.last().copied().unwrap_or_default(),
@@ -306,15 +306,15 @@ impl Failover {
             not_started: seen.not_started,
             lost: found.lost,
             unacknowledged: found.unacknowledged,
-            told: found.told,
+            told: found.details,
         })
     }
 
     /// Reads the whole history of every room and compares it with the acknowledged messages.
-    async fn compare(&self, board: &Board) -> Result<Found> {
+    async fn compare(&self, board: &SharedState) -> Result<Comparison> {
         let mut by_room: BTreeMap<usize, BTreeMap<u64, u64>> = BTreeMap::new();
-        let mut found = Found::default();
-        for placed in &board.seen().acknowledged {
+        let mut found = Comparison::default();
+        for placed in &board.stats().acknowledged {
             let room = by_room.entry(placed.room()).or_default();
             if room.insert(placed.seq(), placed.number()).is_some() {
                 found.lost(format!("seq {} was acknowledged twice", placed.seq()));
@@ -350,23 +350,23 @@ impl Failover {
 }
 
 #[derive(Debug, Default)]
-struct Found {
+struct Comparison {
     lost: u64,
     unacknowledged: u64,
-    told: Vec<String>,
+    details: Vec<String>,
 }
 
-impl Found {
+impl Comparison {
     fn lost(&mut self, what: String) {
         self.lost += 1;
-        if self.told.len() < TOLD_MAX {
-            self.told.push(what);
+        if self.details.len() < DETAILS_MAX {
+            self.details.push(what);
         }
     }
 }
 
 /// Sends at the given rate until stopped, then waits for the requests in flight.
-async fn send_all(board: Arc<Board>, per_second: f64, stopped: watch::Receiver<bool>) {
+async fn send_all(board: Arc<SharedState>, per_second: f64, stopped: watch::Receiver<bool>) {
     let begun = Instant::now();
     let mut under_way = JoinSet::new();
     for number in 0_u64.. {
@@ -376,7 +376,7 @@ async fn send_all(board: Arc<Board>, per_second: f64, stopped: watch::Receiver<b
         }
         while under_way.try_join_next().is_some() {}
         if under_way.len() >= IN_FLIGHT_MAX {
-            board.seen().not_started += 1;
+            board.stats().not_started += 1;
             continue;
         }
         let board = board.clone();
@@ -409,7 +409,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_gap_is_between_acknowledgements_that_follow_each_other() {
-        let mut seen = Seen {
+        let mut seen = SendStats {
             acknowledged: Vec::new(),
             last: Instant::now(),
             gap: Duration::ZERO,

@@ -14,12 +14,12 @@ use reqwest::{Method, StatusCode, Url};
 use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
 
-use super::stage::Stage;
+use super::stage::Fixture;
 use crate::plan::CLIENTS_MAX;
 use crate::target::Fault;
 
 /// The connect time-out. A node that exceeds it counts as unreachable.
-pub(crate) const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The error code for a request that could not connect.
 pub(crate) const NO_CONNECTION: &str = "no_connection";
 /// The error code for a request whose connection closed before the response arrived.
@@ -38,7 +38,7 @@ pub enum Protocol {
 
 /// The nodes, credentials and connections that a run uses.
 #[derive(Debug, Clone)]
-pub struct Wiring {
+pub struct HttpOptions {
     /// The client URLs of the nodes. Clients are spread over them.
     pub nodes: Vec<String>,
     pub token: Option<String>,
@@ -55,14 +55,14 @@ pub struct Http {
     nodes: Vec<Url>,
     /// For HTTP/1.1, a single client that opens connections as needed. For HTTP/2, one client per connection.
     clients: Vec<reqwest::Client>,
-    room: Semaphore,
+    permits: Semaphore,
     headers: HeaderMap,
     user: Option<String>,
     trust: Option<Trust>,
 }
 
 /// The status and body of a response, successful or not.
-struct Answer {
+struct Response {
     status: StatusCode,
     body: Bytes,
 }
@@ -70,7 +70,7 @@ struct Answer {
 impl Http {
     /// # Errors
     /// Fails if a URL or the token is invalid, there are no nodes, or the number of connections is out of range.
-    pub fn new(wiring: &Wiring) -> Result<Self> {
+    pub fn new(wiring: &HttpOptions) -> Result<Self> {
         Self::trusting(wiring, None)
     }
 
@@ -78,7 +78,7 @@ impl Http {
     ///
     /// # Errors
     /// The same as for [`Http::new`].
-    pub fn trusting(wiring: &Wiring, trust: Option<&Trust>) -> Result<Self> {
+    pub fn trusting(wiring: &HttpOptions, trust: Option<&Trust>) -> Result<Self> {
         ensure!(!wiring.nodes.is_empty(), "at least one node URL is required");
         ensure!(
             (1..=CLIENTS_MAX).contains(&wiring.connections),
@@ -115,7 +115,7 @@ impl Http {
                 None => reqwest::Client::builder().tls_certs_only([]),
             };
             let mut builder = builder
-                .connect_timeout(CONNECT_WITHIN)
+                .connect_timeout(CONNECT_TIMEOUT)
                 .tcp_nodelay(true)
                 .no_proxy()
                 .redirect(reqwest::redirect::Policy::none())
@@ -133,7 +133,7 @@ impl Http {
         Ok(Self {
             nodes,
             clients,
-            room: Semaphore::new(at_once),
+            permits: Semaphore::new(at_once),
             headers,
             user: wiring.user.clone(),
             trust,
@@ -144,8 +144,8 @@ impl Http {
     pub async fn nodes_with_quick_build(&self) -> Vec<&Url> {
         let answers = self.nodes.iter().enumerate().map(async |(client, node)| {
             let url = self.url(client, "/metrics");
-            let asked = self.ask(client, Method::GET, url, &self.headers, Bytes::new());
-            let metrics = tokio::time::timeout(CONNECT_WITHIN, asked).await.ok()?.ok()?;
+            let asked = self.request(client, Method::GET, url, &self.headers, Bytes::new());
+            let metrics = tokio::time::timeout(CONNECT_TIMEOUT, asked).await.ok()?.ok()?;
             let mut lines = metrics.split(|byte| *byte == b'\n');
             lines.any(|line| line == b"quorate_quick_build 1").then_some(node)
         });
@@ -171,7 +171,7 @@ impl Http {
     }
 
     /// Returns the request headers for each user that the clients act as.
-    pub(crate) fn headers_by_user(&self, stage: &Stage) -> Vec<HeaderMap> {
+    pub(crate) fn headers_by_user(&self, stage: &Fixture) -> Vec<HeaderMap> {
         let users = (0..stage.users()).map(|user| stage.user_of(user));
         users.map(|user| self.headers(user.as_deref())).collect()
     }
@@ -194,7 +194,7 @@ impl Http {
     }
 
     /// Sends a request and returns the whole response body. Fails unless the status is a success.
-    pub(crate) async fn ask(
+    pub(crate) async fn request(
         &self,
         client: usize,
         method: Method,
@@ -207,16 +207,19 @@ impl Http {
         if !body.is_empty() {
             *request.body_mut() = Some(body.into());
         }
-        let _place = self.room.acquire().await.expect("the semaphore is never closed");
-        let answer = self.exchange(client, request).await.map_err(|error| lost(&error))?;
-        judge(answer)
+        let _place = self.permits.acquire().await.expect("the semaphore is never closed");
+        let answer = self
+            .exchange(client, request)
+            .await
+            .map_err(|error| connection_fault(&error))?;
+        check_status(answer)
     }
 
-    async fn exchange(&self, client: usize, request: reqwest::Request) -> Result<Answer, reqwest::Error> {
+    async fn exchange(&self, client: usize, request: reqwest::Request) -> Result<Response, reqwest::Error> {
         let response = self.clients[client % self.clients.len()].execute(request).await?;
         let status = response.status();
         let body = response.bytes().await?;
-        Ok(Answer { status, body })
+        Ok(Response { status, body })
     }
 
     /// Opens a stream. Its connection does not count towards the connection limit.
@@ -224,25 +227,25 @@ impl Http {
         let mut request = reqwest::Request::new(Method::GET, url);
         request.headers_mut().clone_from(headers);
         let response = self.clients[client % self.clients.len()].execute(request).await;
-        let response = response.map_err(|error| lost(&error))?;
+        let response = response.map_err(|error| connection_fault(&error))?;
         let status = response.status();
         if status.is_success() {
             return Ok(response);
         }
-        let body = response.bytes().await.map_err(|error| lost(&error))?;
-        Err(refused(status, &body))
+        let body = response.bytes().await.map_err(|error| connection_fault(&error))?;
+        Err(refusal_fault(status, &body))
     }
 }
 
-fn judge(answer: Answer) -> Result<Bytes, Fault> {
+fn check_status(answer: Response) -> Result<Bytes, Fault> {
     match answer.status.is_success() {
         true => Ok(answer.body),
-        false => Err(refused(answer.status, &answer.body)),
+        false => Err(refusal_fault(answer.status, &answer.body)),
     }
 }
 
 /// Converts an error response to a fault, using the problem's code or else the HTTP status.
-pub(crate) fn refused(status: StatusCode, body: &[u8]) -> Fault {
+pub(crate) fn refusal_fault(status: StatusCode, body: &[u8]) -> Fault {
     match serde_json::from_slice::<Problem>(body) {
         Ok(problem) => Fault::code(problem.code),
         Err(_) => Fault::code(format!("http_{}", status.as_u16())),
@@ -250,7 +253,7 @@ pub(crate) fn refused(status: StatusCode, body: &[u8]) -> Fault {
 }
 
 /// Converts a connection error to a fault.
-pub(crate) fn lost(error: &reqwest::Error) -> Fault {
+pub(crate) fn connection_fault(error: &reqwest::Error) -> Fault {
     Fault::code(if error.is_connect() {
         NO_CONNECTION
     } else {
@@ -273,20 +276,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_is_named_by_the_store_or_else_by_its_status() {
+    fn a_fault_has_the_problem_code_or_else_the_status() {
         let problem =
             br#"{"type":"about:blank","title":"t","status":429,"detail":"d","code":"overloaded","request_id":"",
                            "retryable":true,"outcome":"not_applied"}"#;
         assert_eq!(
-            refused(StatusCode::TOO_MANY_REQUESTS, problem),
+            refusal_fault(StatusCode::TOO_MANY_REQUESTS, problem),
             Fault::code("overloaded")
         );
-        assert_eq!(refused(StatusCode::BAD_GATEWAY, b"<html>"), Fault::code("http_502"));
+        assert_eq!(
+            refusal_fault(StatusCode::BAD_GATEWAY, b"<html>"),
+            Fault::code("http_502")
+        );
     }
 
     #[test]
     fn paths_are_joined_to_every_node() {
-        let wiring = Wiring {
+        let wiring = HttpOptions {
             nodes: vec!["http://127.0.0.1:1".into(), "http://127.0.0.1:2".into()],
             token: Some("secret".into()),
             user: None,
@@ -301,14 +307,14 @@ mod tests {
         assert_eq!(headers["x-quorate-user"], "%E5%BC%A0");
         assert_eq!(headers[AUTHORIZATION], "Bearer secret");
         assert!(
-            Http::new(&Wiring {
+            Http::new(&HttpOptions {
                 nodes: vec![],
                 ..wiring.clone()
             })
             .is_err()
         );
         assert!(
-            Http::new(&Wiring {
+            Http::new(&HttpOptions {
                 connections: 0,
                 ..wiring
             })

@@ -14,8 +14,8 @@ use serde::Deserialize;
 use tokio::time::{Instant, sleep};
 
 use super::http::{Http, encode, parse};
-use super::stage::Stage;
-use crate::target::{Call, Done, Fault, Target, Unheld};
+use super::stage::Fixture;
+use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 /// The maximum number of owners per lock, including the holder. It follows the API's limit on waiters.
 pub const OWNERS_MAX: usize = 1000;
@@ -32,40 +32,40 @@ const ACQUIRE: usize = 1;
 pub struct Locks {
     http: Arc<Http>,
     headers: HeaderMap,
-    locks: Vec<Held>,
+    locks: Vec<TrackedLock>,
     hold: Duration,
     wait: Duration,
 }
 
 /// One lock and its state as seen by this process.
 #[derive(Debug)]
-struct Held {
+struct TrackedLock {
     name: String,
     urls: Vec<Url>,
     /// Locked only briefly, never across an await.
-    known: Mutex<Known>,
+    state: Mutex<LockState>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct LockState {
     /// The token of the owner in this process that holds the lock and has not started to release it.
     holder: Option<u64>,
     last_token: u64,
     released: Option<Instant>,
 }
 
-impl Held {
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().expect("no holder of this lock panics")
+impl TrackedLock {
+    fn state(&self) -> MutexGuard<'_, LockState> {
+        self.state.lock().expect("no holder of this lock panics")
     }
 }
 
 /// A guard that records the lock as released when dropped, which also covers an operation that is cancelled.
-struct Holder<'a>(&'a Held);
+struct Holder<'a>(&'a TrackedLock);
 
 impl Drop for Holder<'_> {
     fn drop(&mut self) {
-        let mut known = self.0.known();
+        let mut known = self.0.state();
         known.holder = None;
         known.released = Some(Instant::now());
     }
@@ -78,7 +78,7 @@ impl Locks {
     /// Fails if there are no locks, there are too many owners per lock, or `hold` is too long.
     pub fn new(
         http: Arc<Http>,
-        stage: &Stage,
+        stage: &Fixture,
         locks: usize,
         owners: usize,
         hold: Duration,
@@ -92,10 +92,10 @@ impl Locks {
         ensure!(hold < TTL / 2, "the hold time must be less than {:?}", TTL / 2);
         let make = |index| {
             let name = stage.name(&format!("l{index}"));
-            Held {
+            TrackedLock {
                 urls: http.urls(&format!("/v1/locks/{}", encode(&name))),
                 name,
-                known: Mutex::default(),
+                state: Mutex::default(),
             }
         };
         Ok(Self {
@@ -108,9 +108,14 @@ impl Locks {
     }
 
     /// Records a grant. Fails if another owner holds the lock or the token did not increase.
-    fn granted<'a>(&self, lock: &'a Held, token: u64, asked: Instant) -> Result<(Holder<'a>, usize, Duration), Fault> {
+    fn granted<'a>(
+        &self,
+        lock: &'a TrackedLock,
+        token: u64,
+        asked: Instant,
+    ) -> Result<(Holder<'a>, usize, Duration), Fault> {
         let now = Instant::now();
-        let mut known = lock.known();
+        let mut known = lock.state();
         let name = &lock.name;
         if let Some(holder) = known.holder {
             return Err(Fault::Wrong(format!(
@@ -119,7 +124,9 @@ impl Locks {
         }
         if token <= known.last_token {
             let last = known.last_token;
-            return Err(Fault::Wrong(format!("{name} was granted with token {token} after token {last}")));
+            return Err(Fault::Wrong(format!(
+                "{name} was granted with token {token} after token {last}"
+            )));
         }
         known.holder = Some(token);
         known.last_token = token;
@@ -156,7 +163,7 @@ impl Target for Locks {
         let asked = Instant::now();
         let request = self
             .http
-            .ask(call.client, Method::PUT, url.clone(), &self.headers, body.into());
+            .request(call.client, Method::PUT, url.clone(), &self.headers, body.into());
         let Token { token } = parse(&request.await?)?;
         let (holder, kind, took) = self.granted(lock, token, asked)?;
         if !self.hold.is_zero() {
@@ -167,7 +174,7 @@ impl Target for Locks {
         release.set_query(Some(&format!("token={token}")));
         let done = self
             .http
-            .ask(call.client, Method::DELETE, release, &self.headers, Bytes::new());
+            .request(call.client, Method::DELETE, release, &self.headers, Bytes::new());
         done.await?;
         Ok(Done {
             kind,
@@ -176,7 +183,7 @@ impl Target for Locks {
         })
     }
 
-    async fn read_back(&self, receipt: &Infallible) -> Result<(), Unheld> {
+    async fn read_back(&self, receipt: &Infallible) -> Result<(), VerifyError> {
         match *receipt {}
     }
 }
@@ -185,16 +192,16 @@ impl Target for Locks {
 mod tests {
     use super::*;
 
-    fn held() -> Held {
-        Held {
+    fn held() -> TrackedLock {
+        TrackedLock {
             name: "l".into(),
             urls: Vec::new(),
-            known: Mutex::default(),
+            state: Mutex::default(),
         }
     }
 
     fn locks() -> Locks {
-        let wiring = super::super::Wiring {
+        let wiring = super::super::HttpOptions {
             nodes: vec!["http://127.0.0.1:1".into()],
             token: None,
             user: None,
@@ -212,7 +219,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_hand_over_counts_from_the_release_and_two_holders_are_a_lie() {
+    async fn a_hand_over_counts_from_the_release_and_two_holders_are_an_error() {
         let (locks, lock) = (locks(), held());
         let asked = Instant::now();
         let (holder, kind, _) = locks.granted(&lock, 3, asked).unwrap();

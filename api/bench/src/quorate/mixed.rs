@@ -11,16 +11,16 @@ use anyhow::Result;
 use quorate_client::Level;
 
 use super::http::{Http, encode};
-use super::reads::{PagePlace, Readers};
+use super::reads::{PageStart, Readers};
 use super::scatter;
-use super::sends::Placed;
-use super::stage::Stage;
-use super::streams::{StreamReport, TimedSends, missing};
+use super::sends::SentMessage;
+use super::stage::Fixture;
+use super::streams::{StreamReport, TimedSends, report_missing};
 use super::subscriber::{Clock, Subscribers};
 use crate::live::Live;
 use crate::plan::Plan;
 use crate::run::run;
-use crate::target::{Call, Done, Fault, Target, Unheld};
+use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 const KINDS: [&str; 4] = ["poll", "look", "page", "send"];
 /// The weight of each kind, in tenths of a percent of Zulip's requests. Polls stand in for events, reads of a room for
@@ -32,7 +32,7 @@ const PAGE: u32 = 50;
 #[derive(Debug)]
 pub struct Mixed {
     pub http: Arc<Http>,
-    pub stage: Arc<Stage>,
+    pub stage: Arc<Fixture>,
     pub subscribers: usize,
     pub level: Level,
 }
@@ -60,7 +60,7 @@ impl Mixed {
         subscribers.measure(plan.warm_up, plan.duration);
         let mut report = run(requests.clone(), plan, live).await;
         let deliveries = subscribers.finish(requests.sends.acknowledged()).await;
-        missing(&mut report, &deliveries);
+        report_missing(&mut report, &deliveries);
         Ok(StreamReport {
             sends: report,
             deliveries,
@@ -82,22 +82,22 @@ fn kind_of(number: u64) -> usize {
 }
 
 impl Target for Requests {
-    type Receipt = Placed;
+    type Receipt = SentMessage;
 
     fn kinds(&self) -> &'static [&'static str] {
         &KINDS
     }
 
-    async fn perform(&self, call: Call) -> Result<Done<Placed>, Fault> {
+    async fn perform(&self, call: Call) -> Result<Done<SentMessage>, Fault> {
         let kind = kind_of(call.number);
         let mut receipt = None;
         match KINDS[kind] {
             "poll" => self.readers.poll(call).await?,
             "look" => {
-                let (room, _) = self.readers.place(call.number);
+                let (room, _) = self.readers.pick_room(call.number);
                 self.readers.get_path(call, &self.rooms[room]).await?;
             }
-            "page" => self.readers.page(call, PagePlace::Newest, PAGE).await?,
+            "page" => self.readers.page(call, PageStart::Newest, PAGE).await?,
             _ => receipt = Some(self.sends.send(call).await?),
         }
         Ok(Done {
@@ -106,7 +106,7 @@ impl Target for Requests {
         })
     }
 
-    async fn read_back(&self, placed: &Placed) -> Result<(), Unheld> {
+    async fn read_back(&self, placed: &SentMessage) -> Result<(), VerifyError> {
         self.sends.read_back(placed).await
     }
 }

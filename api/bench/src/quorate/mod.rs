@@ -1,6 +1,6 @@
 //! The workloads of `quorate bench`, which use a running cluster through its HTTP API.
 //!
-//! [`Http`] sends prepared requests and reports error codes, and [`Sockets`] does the same over WebSockets. [`Stage`]
+//! [`Http`] sends prepared requests and reports error codes, and [`Sockets`] does the same over WebSockets. [`Fixture`]
 //! creates and deletes the rooms and members that a workload needs. Each workload has its own file.
 
 mod failover;
@@ -16,13 +16,13 @@ mod subscriber;
 mod text;
 
 pub use failover::{Disturber, Failover, FailoverReport, ROUNDS_MAX, Round};
-pub use http::{Http, Protocol, Wiring};
+pub use http::{Http, HttpOptions, Protocol};
 pub use locks::{Locks, OWNERS_MAX};
 pub use mixed::Mixed;
-pub use reads::{PagePlace, Pages, Reads};
-pub use sends::{Batches, Door, Sends};
+pub use reads::{PageStart, Pages, Reads};
+pub use sends::{Batches, Sends, Transport};
 pub use socket::Sockets;
-pub use stage::{MEMBERS_MAX, ROOMS_MAX, Stage, Wanted};
+pub use stage::{Fixture, FixtureSpec, MEMBERS_MAX, ROOMS_MAX};
 pub use streams::{Deliveries, StreamReport, Streams};
 pub use text::Texts;
 

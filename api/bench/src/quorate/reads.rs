@@ -11,18 +11,18 @@ use serde::Deserialize;
 
 use super::http::{Http, encode, parse};
 use super::scatter;
-use super::stage::Stage;
+use super::stage::Fixture;
 use super::text::Texts;
-use crate::target::{Call, Done, Fault, Target, Unheld};
+use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 /// One response in this many is compared with the sent text. For the others, only the status is checked.
-const CHECKED: u64 = 16;
+const CHECK_ONE_IN: u64 = 16;
 
 /// The state shared by the read workloads: the nodes, the users and the expected texts.
 #[derive(Debug)]
 pub(crate) struct Readers {
     pub(crate) http: Arc<Http>,
-    pub(crate) stage: Arc<Stage>,
+    pub(crate) stage: Arc<Fixture>,
     texts: Texts,
     level: &'static str,
     /// The URL path of each room's messages.
@@ -43,7 +43,7 @@ struct Page {
 }
 
 impl Readers {
-    pub(crate) fn new(http: Arc<Http>, stage: Arc<Stage>, level: Level) -> Self {
+    pub(crate) fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level) -> Self {
         let paths = (0..stage.rooms()).map(|room| format!("/v1/rooms/{}/messages", encode(&stage.room(room))));
         Self {
             texts: stage.texts(),
@@ -59,7 +59,7 @@ impl Readers {
     }
 
     /// Returns a room for this operation, and a pseudo-random number for choosing a message in it.
-    pub(crate) fn place(&self, number: u64) -> (usize, u64) {
+    pub(crate) fn pick_room(&self, number: u64) -> (usize, u64) {
         let chance = scatter(number);
         let rooms = self.paths.len() as u64;
         ((chance % rooms) as usize, chance / rooms)
@@ -74,41 +74,41 @@ impl Readers {
         let url: Url = self.http.url(call.client, path);
         let headers = &self.headers[call.client % self.headers.len()];
         self.http
-            .ask(call.client, Method::GET, url, headers, Bytes::new())
+            .request(call.client, Method::GET, url, headers, Bytes::new())
             .await
     }
 
     /// Reads one of the messages that were sent before the run.
     pub(crate) async fn read(&self, call: Call) -> Result<(), Fault> {
-        let (room, place) = self.place(call.number);
+        let (room, place) = self.pick_room(call.number);
         let seq = place % self.stage.messages() + 1;
         let body = self.get(call, room, &format!("/{seq}?level={}", self.level)).await?;
-        match call.number.is_multiple_of(CHECKED) {
+        match call.number.is_multiple_of(CHECK_ONE_IN) {
             true => self.check(room, seq, &parse::<Read>(&body)?),
             false => Ok(()),
         }
     }
 
     /// Reads a page of `limit` messages, either the newest page or a random one.
-    pub(crate) async fn page(&self, call: Call, place: PagePlace, limit: u32) -> Result<(), Fault> {
-        let (room, chance) = self.place(call.number);
+    pub(crate) async fn page(&self, call: Call, place: PageStart, limit: u32) -> Result<(), Fault> {
+        let (room, chance) = self.pick_room(call.number);
         let level = self.level;
         match place {
-            PagePlace::Newest => {
+            PageStart::Newest => {
                 let body = self.get(call, room, &format!("?limit={limit}&level={level}")).await?;
                 // The newest page may hold messages sent during the run, so only its format is checked.
-                match call.number.is_multiple_of(CHECKED) {
+                match call.number.is_multiple_of(CHECK_ONE_IN) {
                     true => parse::<Page>(&body).map(drop),
                     false => Ok(()),
                 }
             }
-            PagePlace::Any => {
+            PageStart::Any => {
                 let messages = self.stage.messages();
                 let full = messages.saturating_sub(u64::from(limit)) + 1;
                 let after = chance % full;
                 let query = format!("?after={after}&limit={limit}&level={level}");
                 let body = self.get(call, room, &query).await?;
-                match call.number.is_multiple_of(CHECKED) {
+                match call.number.is_multiple_of(CHECK_ONE_IN) {
                     true => self.check_page(room, after, messages.min(u64::from(limit)), &body),
                     false => Ok(()),
                 }
@@ -118,7 +118,7 @@ impl Readers {
 
     /// Polls for a message newer than those sent before the run, as a client does that checks for new messages.
     pub(crate) async fn poll(&self, call: Call) -> Result<(), Fault> {
-        let (room, _) = self.place(call.number);
+        let (room, _) = self.pick_room(call.number);
         let query = format!("?after={}&limit=1&level={}", self.stage.messages(), self.level);
         self.get(call, room, &query).await.map(drop)
     }
@@ -161,7 +161,7 @@ pub struct Reads(Readers);
 impl Reads {
     /// # Panics
     /// If the stage has no messages.
-    pub fn new(http: Arc<Http>, stage: Arc<Stage>, level: Level) -> Self {
+    pub fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level) -> Self {
         assert!(stage.messages() > 0, "the rooms must contain messages");
         Self(Readers::new(http, stage, level))
     }
@@ -178,14 +178,14 @@ impl Target for Reads {
         self.0.read(call).await.map(|()| Done::one(None))
     }
 
-    async fn read_back(&self, receipt: &Infallible) -> Result<(), Unheld> {
+    async fn read_back(&self, receipt: &Infallible) -> Result<(), VerifyError> {
         match *receipt {}
     }
 }
 
 /// The page of a room's history to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PagePlace {
+pub enum PageStart {
     Newest,
     /// A full page at a random position.
     Any,
@@ -195,14 +195,14 @@ pub enum PagePlace {
 #[derive(Debug)]
 pub struct Pages {
     readers: Readers,
-    place: PagePlace,
+    place: PageStart,
     limit: u32,
 }
 
 impl Pages {
     /// # Panics
     /// If the stage has no messages.
-    pub fn new(http: Arc<Http>, stage: Arc<Stage>, level: Level, place: PagePlace, limit: u32) -> Self {
+    pub fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level, place: PageStart, limit: u32) -> Self {
         assert!(stage.messages() > 0, "the rooms must contain messages");
         Self {
             readers: Readers::new(http, stage, level),
@@ -224,7 +224,7 @@ impl Target for Pages {
         done.map(|()| Done::one(None))
     }
 
-    async fn read_back(&self, receipt: &Infallible) -> Result<(), Unheld> {
+    async fn read_back(&self, receipt: &Infallible) -> Result<(), VerifyError> {
         match *receipt {}
     }
 }

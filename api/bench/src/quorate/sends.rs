@@ -12,17 +12,17 @@ use serde::Deserialize;
 use super::http::{Http, encode, parse};
 use super::scatter;
 use super::socket::Sockets;
-use super::stage::Stage;
+use super::stage::Fixture;
 use super::text::{Content, Texts};
-use crate::target::{Call, Done, Fault, Target, Unheld};
+use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// The bytes reserved in a frame for the id and the idempotency key.
-const FRAME_MORE: usize = 96;
+const FRAME_EXTRA_BYTES: usize = 96;
 
 /// The transport for requests.
 #[derive(Debug, Clone)]
-pub enum Door {
+pub enum Transport {
     /// HTTP requests, each with its own connection or sharing one over HTTP/2.
     Http(Arc<Http>),
     /// WebSockets, with many requests at a time on each.
@@ -32,16 +32,16 @@ pub enum Door {
 /// The state shared by the send workloads: the rooms, the texts and the transport.
 #[derive(Debug)]
 pub(crate) struct Senders {
-    pub(crate) stage: Arc<Stage>,
+    pub(crate) stage: Arc<Fixture>,
     pub(crate) texts: Texts,
-    way: Way,
+    transport: PreparedTransport,
     /// The random prefix of this run's idempotency keys, which mimic the client library's. `None` if no keys are sent.
     keys: Option<u64>,
 }
 
 /// A transport with the prepared parts of its requests.
 #[derive(Debug)]
-enum Way {
+enum PreparedTransport {
     Http {
         http: Arc<Http>,
         /// The URLs, indexed by room and then by node.
@@ -56,10 +56,10 @@ enum Way {
     },
 }
 
-impl Way {
-    fn new(door: Door, stage: &Stage, batch: bool) -> Self {
+impl PreparedTransport {
+    fn new(door: Transport, stage: &Fixture, batch: bool) -> Self {
         match door {
-            Door::Http(http) => {
+            Transport::Http(http) => {
                 let last = if batch { "/batch" } else { "" };
                 let path = |room| format!("/v1/rooms/{}/messages{last}", encode(&stage.room(room)));
                 Self::Http {
@@ -68,7 +68,7 @@ impl Way {
                     http,
                 }
             }
-            Door::Sockets(sockets) => {
+            Transport::Sockets(sockets) => {
                 let kind = if batch { "send_batch" } else { "send" };
                 let head = |room| {
                     let room = serde_json::Value::from(stage.room(room));
@@ -85,13 +85,13 @@ impl Way {
 
 /// The room, seq and text number of an acknowledged message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Placed {
+pub struct SentMessage {
     room: usize,
     seq: u64,
     number: u64,
 }
 
-impl Placed {
+impl SentMessage {
     pub(crate) fn room(&self) -> usize {
         self.room
     }
@@ -117,10 +117,10 @@ struct SentBatch {
 }
 
 impl Senders {
-    pub(crate) fn new(door: Door, stage: Arc<Stage>, keyed: bool, batch: bool) -> Self {
+    pub(crate) fn new(door: Transport, stage: Arc<Fixture>, keyed: bool, batch: bool) -> Self {
         Self {
             texts: stage.texts(),
-            way: Way::new(door, &stage, batch),
+            transport: PreparedTransport::new(door, &stage, batch),
             keys: keyed.then(rand::random),
             stage,
         }
@@ -133,8 +133,8 @@ impl Senders {
 
     async fn post(&self, call: Call, room: usize, content: Content) -> Result<Bytes, Fault> {
         let key = self.keys.map(|run| format!("{run:016x}-{}", call.number));
-        match &self.way {
-            Way::Http { http, urls, headers } => {
+        match &self.transport {
+            PreparedTransport::Http { http, urls, headers } => {
                 let url = urls[room][call.client % http.nodes()].clone();
                 let mut headers = &headers[call.client % headers.len()];
                 let with_key;
@@ -147,11 +147,12 @@ impl Senders {
                     headers = &with_key;
                 }
                 let body = self.texts.body(content);
-                http.ask(call.client, Method::POST, url, headers, body).await
+                http.request(call.client, Method::POST, url, headers, body).await
             }
-            Way::Sockets { sockets, heads } => {
+            PreparedTransport::Sockets { sockets, heads } => {
                 let head = heads[room].as_bytes();
-                let mut frame = BytesMut::with_capacity(head.len() + self.texts.room_for(content) + FRAME_MORE);
+                let mut frame =
+                    BytesMut::with_capacity(head.len() + self.texts.capacity_for(content) + FRAME_EXTRA_BYTES);
                 frame.put_slice(head);
                 // No two operations of a run have the same number.
                 let id = call.number;
@@ -161,21 +162,21 @@ impl Senders {
                 }
                 self.texts.put(&mut frame, content);
                 frame.put_u8(b'}');
-                sockets.ask(call.client, id, frame.freeze()).await
+                sockets.request(call.client, id, frame.freeze()).await
             }
         }
     }
 
     /// Sends one message with the text for `number`, and returns its room and seq.
-    pub(crate) async fn send_as(&self, call: Call, number: u64) -> Result<Placed, Fault> {
+    pub(crate) async fn send_as(&self, call: Call, number: u64) -> Result<SentMessage, Fault> {
         let room = self.room_of(call.number);
         let answer = self.post(call, room, Content::Message(number)).await?;
         let Sent { seq } = parse(&answer)?;
-        Ok(Placed { room, seq, number })
+        Ok(SentMessage { room, seq, number })
     }
 
     /// Checks that the message exists with the text that was sent.
-    pub(crate) async fn read_back(&self, placed: &Placed) -> Result<(), Unheld> {
+    pub(crate) async fn read_back(&self, placed: &SentMessage) -> Result<(), VerifyError> {
         let room = self.stage.room(placed.room);
         let found = self
             .stage
@@ -191,17 +192,17 @@ impl Senders {
             {
                 Ok(())
             }
-            Ok(message) => Err(Unheld::Lie(format!(
+            Ok(message) => Err(VerifyError::Lie(format!(
                 "message {} of {room} was sent with text number {:x}, but its text is {:?}",
                 placed.seq,
                 placed.number,
                 message.text.map(|text| text.chars().take(40).collect::<String>())
             ))),
-            Err(error @ Error::Refused(_)) => Err(Unheld::Lie(format!(
+            Err(error @ Error::Refused(_)) => Err(VerifyError::Lie(format!(
                 "message {} of {room} was acknowledged but cannot be read: {error}",
                 placed.seq
             ))),
-            Err(error) => Err(Unheld::Unread(error.to_string())),
+            Err(error) => Err(VerifyError::Unread(error.to_string())),
         }
     }
 }
@@ -211,26 +212,26 @@ impl Senders {
 pub struct Sends(Senders);
 
 impl Sends {
-    pub fn new(door: Door, stage: Arc<Stage>, keyed: bool) -> Self {
+    pub fn new(door: Transport, stage: Arc<Fixture>, keyed: bool) -> Self {
         Self(Senders::new(door, stage, keyed, false))
     }
 }
 
 impl Target for Sends {
-    type Receipt = Placed;
+    type Receipt = SentMessage;
 
     fn kinds(&self) -> &'static [&'static str] {
         &["send"]
     }
 
-    async fn perform(&self, call: Call) -> Result<Done<Placed>, Fault> {
+    async fn perform(&self, call: Call) -> Result<Done<SentMessage>, Fault> {
         self.0
             .send_as(call, call.number)
             .await
             .map(|placed| Done::one(Some(placed)))
     }
 
-    async fn read_back(&self, placed: &Placed) -> Result<(), Unheld> {
+    async fn read_back(&self, placed: &SentMessage) -> Result<(), VerifyError> {
         self.0.read_back(placed).await
     }
 }
@@ -243,7 +244,7 @@ pub struct Batches {
 }
 
 impl Batches {
-    pub fn new(door: Door, stage: Arc<Stage>, keyed: bool, size: u64) -> Self {
+    pub fn new(door: Transport, stage: Arc<Fixture>, keyed: bool, size: u64) -> Self {
         Self {
             senders: Senders::new(door, stage, keyed, true),
             size,
@@ -253,13 +254,13 @@ impl Batches {
 
 impl Target for Batches {
     /// The first and last message of a batch.
-    type Receipt = [Placed; 2];
+    type Receipt = [SentMessage; 2];
 
     fn kinds(&self) -> &'static [&'static str] {
         &["batch"]
     }
 
-    async fn perform(&self, call: Call) -> Result<Done<[Placed; 2]>, Fault> {
+    async fn perform(&self, call: Call) -> Result<Done<[SentMessage; 2]>, Fault> {
         let room = self.senders.room_of(call.number);
         let first = call.number * self.size;
         let content = Content::Batch {
@@ -278,11 +279,11 @@ impl Target for Batches {
         let receipt = [(first_seq, first), (last_seq, first + self.size - 1)];
         Ok(Done {
             units: self.size,
-            ..Done::one(Some(receipt.map(|(seq, number)| Placed { room, seq, number })))
+            ..Done::one(Some(receipt.map(|(seq, number)| SentMessage { room, seq, number })))
         })
     }
 
-    async fn read_back(&self, ends: &[Placed; 2]) -> Result<(), Unheld> {
+    async fn read_back(&self, ends: &[SentMessage; 2]) -> Result<(), VerifyError> {
         for placed in ends {
             self.senders.read_back(placed).await?;
         }

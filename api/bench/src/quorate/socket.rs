@@ -19,8 +19,8 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error as WsError, Message, Utf8Bytes};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-use super::http::{CONNECT_WITHIN, CONNECTION_LOST, Http, NO_CONNECTION, refused};
-use super::stage::Stage;
+use super::http::{CONNECT_TIMEOUT, CONNECTION_LOST, Http, NO_CONNECTION, refusal_fault};
+use super::stage::Fixture;
 use crate::target::Fault;
 
 /// The capacity of each socket's request queue. If it is full, the caller waits, which counts towards its latency.
@@ -29,18 +29,18 @@ const QUEUE: usize = 256;
 /// because their responses may still arrive.
 const WAITING_MAX: usize = 4096;
 /// The time-out for closing a socket.
-const CLOSE_WITHIN: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A set of WebSockets, each with its own task that ends when this handle is dropped. A socket connects on its first
 /// request, and reconnects on the next request after losing its connection.
 #[derive(Debug)]
 pub struct Sockets {
-    orders: Vec<mpsc::Sender<Order>>,
+    queues: Vec<mpsc::Sender<QueuedRequest>>,
 }
 
 /// A request and the channel for its response.
 #[derive(Debug)]
-struct Order {
+struct QueuedRequest {
     id: u64,
     frame: Utf8Bytes,
     answer: oneshot::Sender<Result<Bytes, Fault>>,
@@ -68,7 +68,7 @@ impl Sockets {
     ///
     /// # Panics
     /// If `sockets` is 0, or if called outside a Tokio runtime.
-    pub fn new(http: &Http, stage: &Stage, sockets: usize) -> Self {
+    pub fn new(http: &Http, stage: &Fixture, sockets: usize) -> Self {
         assert!(sockets > 0, "at least one socket is required");
         let open = |socket| {
             // Each caller has one request at a time, and waits if the queue is full.
@@ -77,23 +77,23 @@ impl Sockets {
                 node: http.url(socket, "/v1/ws"),
                 headers: http.headers(stage.user_of(socket).as_deref()),
                 trust: http.trust().cloned(),
-                orders: received,
+                requests: received,
             };
             tokio::spawn(driver.run());
             orders
         };
         Self {
-            orders: (0..sockets).map(open).collect(),
+            queues: (0..sockets).map(open).collect(),
         }
     }
 
     /// Sends a frame with this id over the client's socket and returns the response frame. Fails on an error frame.
-    pub(crate) async fn ask(&self, client: usize, id: u64, frame: Bytes) -> Result<Bytes, Fault> {
+    pub(crate) async fn request(&self, client: usize, id: u64, frame: Bytes) -> Result<Bytes, Fault> {
         let frame = Utf8Bytes::try_from(frame).expect("frames are made of text");
         let (answer, answered) = oneshot::channel();
-        let order = Order { id, frame, answer };
+        let order = QueuedRequest { id, frame, answer };
         let lost = |_| Fault::code(CONNECTION_LOST);
-        self.orders[client % self.orders.len()]
+        self.queues[client % self.queues.len()]
             .send(order)
             .await
             .map_err(|_| Fault::code(CONNECTION_LOST))?;
@@ -106,20 +106,20 @@ struct Driver {
     node: Url,
     headers: HeaderMap,
     trust: Option<Trust>,
-    orders: mpsc::Receiver<Order>,
+    requests: mpsc::Receiver<QueuedRequest>,
 }
 
 impl Driver {
     async fn run(mut self) {
-        while let Some(order) = self.orders.recv().await {
-            match Line::open(&self.node, &self.headers, self.trust.as_ref()).await {
-                Ok(line) => self.converse(line, order).await,
+        while let Some(order) = self.requests.recv().await {
+            match Connection::open(&self.node, &self.headers, self.trust.as_ref()).await {
+                Ok(line) => self.exchange_frames(line, order).await,
                 Err(fault) => {
                     // Fail the requests queued meanwhile too, since they were waiting for the same connection.
                     let mut next = Some(order);
                     while let Some(order) = next {
                         let _ = order.answer.send(Err(fault.clone()));
-                        next = self.orders.try_recv().ok();
+                        next = self.requests.try_recv().ok();
                     }
                 }
             }
@@ -127,15 +127,15 @@ impl Driver {
     }
 
     /// Exchanges frames until the connection is lost or the `Sockets` handle is dropped.
-    async fn converse(&mut self, mut line: Line, first: Order) {
+    async fn exchange_frames(&mut self, mut line: Connection, first: QueuedRequest) {
         let mut waiting = HashMap::new();
         put(&mut line, &mut waiting, first);
         loop {
             // Read all incoming frames first, so that outgoing frames are flushed together.
             tokio::select! {
                 biased;
-                heard = line.hear() => match heard {
-                    Some(frame) => hear(&frame, &mut waiting),
+                heard = line.recv() => match heard {
+                    Some(frame) => route_response(&frame, &mut waiting),
                     None => {
                         for (_, answer) in waiting {
                             let _ = answer.send(Err(Fault::code(CONNECTION_LOST)));
@@ -143,10 +143,10 @@ impl Driver {
                         return;
                     }
                 },
-                order = self.orders.recv() => match order {
+                order = self.requests.recv() => match order {
                     Some(order) => {
                         put(&mut line, &mut waiting, order);
-                        while let Ok(order) = self.orders.try_recv() {
+                        while let Ok(order) = self.requests.try_recv() {
                             put(&mut line, &mut waiting, order);
                         }
                     }
@@ -159,7 +159,7 @@ impl Driver {
 
 type Waiting = HashMap<u64, oneshot::Sender<Result<Bytes, Fault>>>;
 
-fn put(line: &mut Line, waiting: &mut Waiting, order: Order) {
+fn put(line: &mut Connection, waiting: &mut Waiting, order: QueuedRequest) {
     if waiting.len() >= WAITING_MAX {
         waiting.retain(|_, answer| !answer.is_closed());
     }
@@ -167,7 +167,7 @@ fn put(line: &mut Line, waiting: &mut Waiting, order: Order) {
     waiting.insert(order.id, order.answer);
 }
 
-fn hear(frame: &Utf8Bytes, waiting: &mut Waiting) {
+fn route_response(frame: &Utf8Bytes, waiting: &mut Waiting) {
     let Ok(head) = serde_json::from_str::<Head<'_>>(frame) else {
         return;
     };
@@ -184,15 +184,15 @@ fn hear(frame: &Utf8Bytes, waiting: &mut Waiting) {
 }
 
 /// An open connection.
-struct Line {
+struct Connection {
     stream: WebSocketStream<tls::Line>,
     /// Whether some written data has not been flushed yet.
     unflushed: bool,
 }
 
-impl Line {
+impl Connection {
     async fn open(node: &Url, headers: &HeaderMap, trust: Option<&Trust>) -> Result<Self, Fault> {
-        tokio::time::timeout(CONNECT_WITHIN, Self::open_unbounded(node, headers, trust))
+        tokio::time::timeout(CONNECT_TIMEOUT, Self::open_unbounded(node, headers, trust))
             .await
             .unwrap_or_else(|_| Err(Fault::code(NO_CONNECTION)))
     }
@@ -208,7 +208,7 @@ impl Line {
             .insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(SUBPROTOCOL));
         let opened = client_async(request, socket).await;
         let (stream, _) = opened.map_err(|error| match error {
-            WsError::Http(response) => refused(response.status(), response.body().as_deref().unwrap_or_default()),
+            WsError::Http(response) => refusal_fault(response.status(), response.body().as_deref().unwrap_or_default()),
             _ => nobody(),
         })?;
         Ok(Self {
@@ -225,7 +225,7 @@ impl Line {
     }
 
     /// Returns the next text frame, or `None` if the connection is lost. This method is cancel safe.
-    async fn hear(&mut self) -> Option<Utf8Bytes> {
+    async fn recv(&mut self) -> Option<Utf8Bytes> {
         std::future::poll_fn(|cx| {
             while let Poll::Ready(next) = self.stream.poll_next_unpin(cx) {
                 match next {
@@ -249,7 +249,7 @@ impl Line {
 
     async fn close(mut self) {
         // If the node misses the close frame, it still notices that the connection has ended.
-        let _ = tokio::time::timeout(CLOSE_WITHIN, self.stream.close(None)).await;
+        let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.stream.close(None)).await;
     }
 }
 

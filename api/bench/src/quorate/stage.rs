@@ -23,7 +23,7 @@ const BATCH_MESSAGES_MAX: usize = 1000;
 const BATCH_BYTES_MAX: usize = 2 << 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct FixtureSpec {
     /// The prefix of room and user names. A random suffix follows it, so that runs do not collide.
     pub prefix: String,
     pub rooms: usize,
@@ -37,20 +37,26 @@ pub struct Wanted {
 
 /// The rooms and users of a run.
 #[derive(Debug)]
-pub struct Stage {
+pub struct Fixture {
     client: Client,
     tag: String,
-    wanted: Wanted,
+    wanted: FixtureSpec,
 }
 
-impl Stage {
+impl Fixture {
     /// Creates the users, rooms and messages, and reports progress through `say`.
     ///
     /// # Errors
     /// Fails if a number is out of range or a request fails. Anything already created is left in place.
-    pub async fn build(client: &Client, wanted: Wanted, say: impl Fn(&str)) -> Result<Self> {
-        ensure!((1..=ROOMS_MAX).contains(&wanted.rooms), "the number of rooms must be from 1 to {ROOMS_MAX}");
-        ensure!(wanted.members <= MEMBERS_MAX, "the number of members must be at most {MEMBERS_MAX}");
+    pub async fn build(client: &Client, wanted: FixtureSpec, say: impl Fn(&str)) -> Result<Self> {
+        ensure!(
+            (1..=ROOMS_MAX).contains(&wanted.rooms),
+            "the number of rooms must be from 1 to {ROOMS_MAX}"
+        );
+        ensure!(
+            wanted.members <= MEMBERS_MAX,
+            "the number of members must be at most {MEMBERS_MAX}"
+        );
         let stage = Self {
             client: client.clone(),
             tag: tag(&wanted.prefix),
@@ -60,19 +66,19 @@ impl Stage {
             say(&format!("making {} users", stage.wanted.members));
         }
         let users = 0..stage.wanted.members;
-        each(users, |index| stage.make_user(index)).await?;
+        run_concurrently(users, |index| stage.make_user(index)).await?;
         say(&format!("making {} rooms named {}-…", stage.wanted.rooms, stage.tag));
-        each(0..stage.wanted.rooms, |index| stage.make_room(index)).await?;
+        run_concurrently(0..stage.wanted.rooms, |index| stage.make_room(index)).await?;
         if stage.wanted.messages > 0 {
             say(&format!("sending {} messages to each", stage.wanted.messages));
-            each(0..stage.wanted.rooms, |index| stage.fill(index)).await?;
+            run_concurrently(0..stage.wanted.rooms, |index| stage.fill(index)).await?;
         }
         Ok(stage)
     }
 
     /// Uses the rooms and users of an earlier run, or a server that imitates them, without creating anything. `tag` is
-    /// that run's [`Stage::tag`].
-    pub fn made_before(client: &Client, tag: &str, wanted: Wanted) -> Self {
+    /// that run's [`Fixture::tag`].
+    pub fn made_before(client: &Client, tag: &str, wanted: FixtureSpec) -> Self {
         Self {
             client: client.clone(),
             tag: tag.to_owned(),
@@ -85,7 +91,7 @@ impl Stage {
         Self {
             client: client.clone(),
             tag: tag(prefix),
-            wanted: Wanted {
+            wanted: FixtureSpec {
                 prefix: prefix.to_owned(),
                 rooms: 0,
                 members: 0,
@@ -153,12 +159,12 @@ impl Stage {
     /// # Errors
     /// Stops at the first deletion that fails, and leaves the rest in place.
     pub async fn clean_up(&self) -> Result<()> {
-        each(0..self.wanted.rooms, |index| async move {
-            gone(self.client.delete_room(&self.room(index)).await)
+        run_concurrently(0..self.wanted.rooms, |index| async move {
+            ignore_not_found(self.client.delete_room(&self.room(index)).await)
         })
         .await?;
-        each(0..self.wanted.members, |index| async move {
-            gone(self.client.delete_user(&self.user(index)).await)
+        run_concurrently(0..self.wanted.members, |index| async move {
+            ignore_not_found(self.client.delete_user(&self.user(index)).await)
         })
         .await
     }
@@ -226,7 +232,7 @@ fn message(text: String) -> BatchMessage {
 }
 
 /// Runs `make` for each index, `AT_ONCE` at a time, and stops at the first error.
-async fn each<F>(range: Range<usize>, make: impl Fn(usize) -> F) -> Result<()>
+async fn run_concurrently<F>(range: Range<usize>, make: impl Fn(usize) -> F) -> Result<()>
 where
     F: Future<Output = Result<(), Error>>,
 {
@@ -239,7 +245,7 @@ where
 }
 
 /// Treats `not_found` as a successful deletion.
-fn gone(deleted: Result<(), Error>) -> Result<(), Error> {
+fn ignore_not_found(deleted: Result<(), Error>) -> Result<(), Error> {
     match deleted {
         Err(error) if error.code() == Some("not_found") => Ok(()),
         other => other,

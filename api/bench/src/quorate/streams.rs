@@ -7,15 +7,15 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::http::Http;
-use super::sends::{Door, Placed, Senders};
-use super::stage::Stage;
+use super::sends::{Senders, SentMessage, Transport};
+use super::stage::Fixture;
 pub use super::subscriber::Deliveries;
 use super::subscriber::{Clock, Subscribers};
 use crate::live::Live;
 use crate::plan::Plan;
 use crate::report::Report;
 use crate::run::run;
-use crate::target::{Call, Done, Fault, Target, Unheld};
+use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 /// Sends messages whose text contains the time of sending.
 #[derive(Debug)]
@@ -27,21 +27,21 @@ pub(crate) struct TimedSends {
 }
 
 impl TimedSends {
-    pub(crate) fn new(http: Arc<Http>, stage: Arc<Stage>, clock: Clock) -> Self {
+    pub(crate) fn new(http: Arc<Http>, stage: Arc<Fixture>, clock: Clock) -> Self {
         Self {
             acknowledged: (0..stage.rooms()).map(|_| AtomicU64::new(0)).collect(),
-            senders: Senders::new(Door::Http(http), stage, false, false),
+            senders: Senders::new(Transport::Http(http), stage, false, false),
             clock,
         }
     }
 
-    pub(crate) async fn send(&self, call: Call) -> Result<Placed, Fault> {
+    pub(crate) async fn send(&self, call: Call) -> Result<SentMessage, Fault> {
         let placed = self.senders.send_as(call, self.clock.now()).await?;
         self.acknowledged[placed.room()].fetch_max(placed.seq(), Ordering::Relaxed);
         Ok(placed)
     }
 
-    pub(crate) async fn read_back(&self, placed: &Placed) -> Result<(), Unheld> {
+    pub(crate) async fn read_back(&self, placed: &SentMessage) -> Result<(), VerifyError> {
         self.senders.read_back(placed).await
     }
 
@@ -51,17 +51,17 @@ impl TimedSends {
 }
 
 impl Target for TimedSends {
-    type Receipt = Placed;
+    type Receipt = SentMessage;
 
     fn kinds(&self) -> &'static [&'static str] {
         &["send"]
     }
 
-    async fn perform(&self, call: Call) -> Result<Done<Placed>, Fault> {
+    async fn perform(&self, call: Call) -> Result<Done<SentMessage>, Fault> {
         self.send(call).await.map(|placed| Done::one(Some(placed)))
     }
 
-    async fn read_back(&self, placed: &Placed) -> Result<(), Unheld> {
+    async fn read_back(&self, placed: &SentMessage) -> Result<(), VerifyError> {
         TimedSends::read_back(self, placed).await
     }
 }
@@ -78,7 +78,7 @@ pub struct StreamReport {
 #[derive(Debug)]
 pub struct Streams {
     pub http: Arc<Http>,
-    pub stage: Arc<Stage>,
+    pub stage: Arc<Fixture>,
     pub subscribers: usize,
 }
 
@@ -92,7 +92,7 @@ impl Streams {
         subscribers.measure(plan.warm_up, plan.duration);
         let mut report = run(sends.clone(), plan, live).await;
         let deliveries = subscribers.finish(sends.acknowledged()).await;
-        missing(&mut report, &deliveries);
+        report_missing(&mut report, &deliveries);
         Ok(StreamReport {
             sends: report,
             deliveries,
@@ -101,7 +101,7 @@ impl Streams {
 }
 
 /// Counts acknowledged messages that were not delivered as wrong results in the report.
-pub(crate) fn missing(report: &mut Report, deliveries: &Deliveries) {
+pub(crate) fn report_missing(report: &mut Report, deliveries: &Deliveries) {
     if deliveries.missing > 0 {
         let told = format!("{} deliveries of acknowledged messages are missing", deliveries.missing);
         report.read_back.add_lies(deliveries.missing, vec![told]);

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::http::{Http, encode, lost};
-use super::stage::Stage;
+use super::http::{Http, connection_fault, encode};
+use super::stage::Fixture;
 use super::text::Texts;
 use crate::plan::CLIENTS_MAX;
 use crate::target::Fault;
@@ -67,14 +67,14 @@ struct Shared {
     http: Arc<Http>,
     texts: Texts,
     clock: Clock,
-    over: AtomicBool,
+    finished: AtomicBool,
     open: AtomicU64,
     /// Locked only briefly, never across an await.
-    seen: Mutex<Seen>,
+    stats: Mutex<DeliveryStats>,
 }
 
 #[derive(Debug, Default)]
-struct Seen {
+struct DeliveryStats {
     times: Times,
     interruptions: BTreeMap<String, u64>,
     missing: u64,
@@ -83,8 +83,8 @@ struct Seen {
 }
 
 impl Shared {
-    fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().expect("no holder of this lock panics")
+    fn stats(&self) -> MutexGuard<'_, DeliveryStats> {
+        self.stats.lock().expect("no holder of this lock panics")
     }
 }
 
@@ -109,14 +109,17 @@ impl Subscribers {
     ///
     /// # Errors
     /// Fails if they are not all open within a minute. The message lists the error codes seen.
-    pub(crate) async fn open(http: Arc<Http>, stage: &Stage, count: usize, clock: Clock) -> Result<Self> {
-        ensure!(count <= CLIENTS_MAX, "the number of subscribers must be at most {CLIENTS_MAX}");
+    pub(crate) async fn open(http: Arc<Http>, stage: &Fixture, count: usize, clock: Clock) -> Result<Self> {
+        ensure!(
+            count <= CLIENTS_MAX,
+            "the number of subscribers must be at most {CLIENTS_MAX}"
+        );
         let shared = Arc::new(Shared {
             texts: stage.texts(),
             clock,
-            over: AtomicBool::new(false),
+            finished: AtomicBool::new(false),
             open: AtomicU64::new(0),
-            seen: Mutex::default(),
+            stats: Mutex::default(),
             http,
         });
         let (mut readers, mut tasks) = (Vec::new(), JoinSet::new());
@@ -141,18 +144,18 @@ impl Subscribers {
         };
         if timeout(OPEN_WITHIN, all_open).await.is_err() {
             let open = subscribers.shared.open.load(Ordering::Relaxed);
-            let why = subscribers.shared.seen().interruptions.clone();
+            let why = subscribers.shared.stats().interruptions.clone();
             bail!("only {open} of {count} streams were opened within {OPEN_WITHIN:?}: {why:?}");
         }
         // Interruptions during set-up are not part of the measurement.
-        subscribers.shared.seen().interruptions.clear();
+        subscribers.shared.stats().interruptions.clear();
         Ok(subscribers)
     }
 
     /// Sets the measurement to start `after` from now and to last for `during`.
     pub(crate) fn measure(&self, after: Duration, during: Duration) {
         let begin = self.shared.clock.now() + after.as_nanos() as u64;
-        self.shared.seen().window = (begin, begin + during.as_nanos() as u64);
+        self.shared.stats().window = (begin, begin + during.as_nanos() as u64);
     }
 
     /// Waits for outstanding deliveries and returns the statistics. `acknowledged` holds the last seq of each room.
@@ -170,9 +173,9 @@ impl Subscribers {
             Ok(()) => 0,
             Err(_) => self.readers.iter().map(is_behind).sum(),
         };
-        self.shared.over.store(true, Ordering::Relaxed);
+        self.shared.finished.store(true, Ordering::Relaxed);
         self.tasks.shutdown().await;
-        let seen = self.shared.seen();
+        let seen = self.shared.stats();
         let times = seen.times.percentiles();
         let seconds = (seen.window.1 - seen.window.0) as f64 / 1e9;
         Deliveries {
@@ -199,14 +202,14 @@ async fn follow(shared: Arc<Shared>, reader: Arc<Reader>, url: Url, mut headers:
             }
             Err(fault) => fault,
         };
-        if shared.over.load(Ordering::Relaxed) {
+        if shared.finished.load(Ordering::Relaxed) {
             return;
         }
         let code = match why {
             Fault::Code(code) => code.into_owned(),
             Fault::Wrong(what) => what,
         };
-        *shared.seen().interruptions.entry(code).or_default() += 1;
+        *shared.stats().interruptions.entry(code).or_default() += 1;
         sleep(REOPEN_PAUSE).await;
     }
 }
@@ -218,7 +221,7 @@ async fn read(shared: &Shared, reader: &Reader, mut response: reqwest::Response,
         let chunk = match timeout(SILENCE_MAX, response.chunk()).await {
             Ok(Ok(Some(chunk))) => chunk,
             Ok(Ok(None)) => return Fault::code("stream_ended"),
-            Ok(Err(error)) => return lost(&error),
+            Ok(Err(error)) => return connection_fault(&error),
             Err(_) => return Fault::code("stream_silent"),
         };
         buffer.extend_from_slice(&chunk);
@@ -255,7 +258,7 @@ fn message(shared: &Shared, reader: &Reader, data: &[u8]) -> Result<(), Fault> {
     let message: Message = super::http::parse(data)?;
     let last = reader.last_seq.swap(message.seq, Ordering::Relaxed);
     let sent = shared.texts.number(&message.text);
-    let mut seen = shared.seen();
+    let mut seen = shared.stats();
     if last > 0 && message.seq != last + 1 {
         // A duplicate counts too, because no subscriber may receive a message twice.
         seen.missing += message.seq.abs_diff(last + 1);
@@ -309,8 +312,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_reader_was_not_given_is_missing() {
-        let wiring = super::super::Wiring {
+    async fn skipped_and_duplicate_messages_count_as_missing() {
+        let wiring = super::super::HttpOptions {
             nodes: vec!["http://127.0.0.1:1".into()],
             token: None,
             user: None,
@@ -321,11 +324,11 @@ mod tests {
             http: Arc::new(Http::new(&wiring).unwrap()),
             texts: Texts::new(16),
             clock: Clock::new(),
-            over: AtomicBool::new(false),
+            finished: AtomicBool::new(false),
             open: AtomicU64::new(0),
-            seen: Mutex::default(),
+            stats: Mutex::default(),
         };
-        shared.seen().window = (10, 20);
+        shared.stats().window = (10, 20);
         let reader = Reader {
             number: 0,
             room: 0,
@@ -334,7 +337,7 @@ mod tests {
         let give = |seq: u64, sent: u64| {
             let data = format!(r#"{{"seq":{seq},"text":"{}"}}"#, shared.texts.text(sent));
             message(&shared, &reader, data.as_bytes()).unwrap();
-            let seen = shared.seen();
+            let seen = shared.stats();
             (seen.missing, seen.times.count())
         };
         assert_eq!(

@@ -92,7 +92,7 @@ impl Texts {
     }
 
     /// Returns an upper bound on the bytes that [`Texts::put`] appends, plus a pair of braces.
-    pub(crate) fn room_for(&self, content: Content) -> usize {
+    pub(crate) fn capacity_for(&self, content: Content) -> usize {
         let each = self.bytes() + 16;
         match content {
             Content::Message(_) => each,
@@ -102,7 +102,7 @@ impl Texts {
 
     /// Returns the complete JSON body of a request.
     pub(crate) fn body(&self, content: Content) -> Bytes {
-        let mut body = BytesMut::with_capacity(self.room_for(content));
+        let mut body = BytesMut::with_capacity(self.capacity_for(content));
         body.put_u8(b'{');
         self.put(&mut body, content);
         body.put_u8(b'}');
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_of_two_numbers_have_hardly_a_word_in_common_places() {
+    fn texts_of_different_numbers_differ_in_most_bytes() {
         let texts = Texts::new(256);
         let (one, other) = (texts.text(1), texts.text(2));
         let same = one.bytes().zip(other.bytes()).filter(|(one, other)| one == other);
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_room_for_what_is_put() {
+    fn the_capacity_estimate_covers_the_body() {
         for bytes in [0, 5, 256] {
             for content in [
                 Content::Message(1),
@@ -195,7 +195,7 @@ mod tests {
                 Content::Batch { first: 3, count: 100 },
             ] {
                 let texts = Texts::new(bytes);
-                assert!(texts.body(content).len() <= texts.room_for(content), "{content:?}");
+                assert!(texts.body(content).len() <= texts.capacity_for(content), "{content:?}");
             }
         }
     }

@@ -56,7 +56,7 @@ async fn in_the_open_loop_a_stall_shows_in_the_percentiles() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_starts_late_for_want_of_room_counts_from_when_it_was_due() {
+async fn a_late_start_is_timed_from_when_it_was_due() {
     let load = Load::Open {
         per_second: 100.0,
         in_flight: 10,
@@ -195,7 +195,7 @@ async fn a_code_for_each_error_does_not_fill_memory() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_read_back_finds_a_lie() {
+async fn the_read_back_finds_lost_operations() {
     let answer = |_| async {
         sleep(ms(100)).await;
         Ok(())
@@ -203,7 +203,7 @@ async fn the_read_back_finds_a_lie() {
     let honest = report(Fake::new(answer), plan(CLOSED)).await.read_back;
     assert!(honest.is_good() && honest.asked == 400, "{honest:?}");
     let mut liar = Fake::new(answer);
-    liar.lies = [17, 23].into();
+    liar.missing = [17, 23].into();
     let found = report(liar, plan(CLOSED)).await.read_back;
     assert_eq!((found.asked, found.held, found.lies), (400, 398, 2));
     assert!(!found.is_good());
@@ -211,7 +211,7 @@ async fn the_read_back_finds_a_lie() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_cannot_be_so_fails_the_run_also_in_the_warm_up() {
+async fn a_wrong_response_fails_the_run_even_in_the_warm_up() {
     let begun = Instant::now();
     let fake = Fake::new(move |call: Call| async move {
         sleep(ms(10)).await;
@@ -237,7 +237,7 @@ async fn clients_that_fail_at_once_are_held_back() {
 }
 
 #[test]
-fn as_many_are_due_as_have_a_moment_before_the_end() {
+fn due_until_agrees_with_due_after() {
     for (seconds, per_second, count) in [(10, 100.0, 1000), (1, 3.0, 3), (7, 0.1, 1), (3, 33.3, 100)] {
         let time = Duration::from_secs(seconds);
         assert_eq!(due_until(time, per_second), count, "{per_second} for {seconds} s");
@@ -246,7 +246,7 @@ fn as_many_are_due_as_have_a_moment_before_the_end() {
 }
 
 #[test]
-fn a_plan_that_cannot_be_meant_is_refused() {
+fn an_invalid_plan_is_refused() {
     let good = plan(CLOSED);
     good.check().unwrap();
     let open = |per_second, in_flight| Load::Open { per_second, in_flight };

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use super::{Again, Request};
+use super::{Request, Retry};
 use crate::error::Error;
 
 /// Returns the final error for a refused attempt. If an earlier attempt may have been applied, the refusal is
 /// conclusive only when the node looked up the idempotency key and so returned the original result. Refusals before
 /// that lookup, and nearly all refusals of requests without a key, leave the outcome unknown.
-pub(super) fn settle(request: &Request, error: Error, uncertain: bool) -> Error {
+pub(super) fn error_after_refusal(request: &Request, error: Error, uncertain: bool) -> Error {
     let Error::Refused(problem) = &error else {
         return error;
     };
-    if !uncertain || request.is_settled_by(problem.status) {
+    if !uncertain || request.is_conclusive(problem.status) {
         return error;
     }
     Error::OutcomeUnknown {
@@ -23,10 +23,10 @@ pub(super) fn settle(request: &Request, error: Error, uncertain: bool) -> Error 
 
 /// The last failure of each node. With one entry per node, the route's limit on nodes bounds its size.
 #[derive(Default)]
-pub(super) struct LastWords(Vec<(usize, Again)>);
+pub(super) struct LastFailures(Vec<(usize, Retry)>);
 
-impl LastWords {
-    pub(super) fn hear(&mut self, node: usize, again: Again) {
+impl LastFailures {
+    pub(super) fn record(&mut self, node: usize, again: Retry) {
         let spoke_before = self.0.iter().any(|(other, _)| *other == node);
         // An attempt cut short by the deadline says nothing new about the node.
         if again.cut_short && spoke_before {
@@ -43,14 +43,14 @@ impl LastWords {
 
     /// Returns the latest failure, preferring one with a response. The reason why a live node cannot serve is more
     /// useful than the fact that another node is down.
-    fn best(mut self) -> Option<Again> {
+    fn best(mut self) -> Option<Retry> {
         let answered = self.0.iter().rposition(|(_, again)| again.problem.is_some());
         let best = answered.or(self.0.len().checked_sub(1))?;
         Some(self.0.swap_remove(best).1)
     }
 }
 
-pub(super) fn give_up(request: &Request, words: LastWords, uncertain: bool, deadline: Duration) -> Error {
+pub(super) fn give_up(request: &Request, words: LastFailures, uncertain: bool, deadline: Duration) -> Error {
     let best = words.best();
     let untrusted = best.as_ref().is_some_and(|again| again.untrusted);
     let (detail, problem) = best.map_or((String::new(), None), |again| (again.detail, again.problem));

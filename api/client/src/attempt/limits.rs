@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use reqwest::header::HeaderName;
 
-use super::{Opened, Request, Take};
+use super::{OpenResponse, ReadMode, Request};
 use crate::breaker::Breaker;
 use crate::client::Client;
 use crate::error::Error;
@@ -54,7 +54,7 @@ impl Client {
         client
     }
 
-    pub(super) async fn perform_within_limits(&self, request: &Request, take: Take) -> Result<Opened, Error> {
+    pub(super) async fn perform_within_limits(&self, request: &Request, take: ReadMode) -> Result<OpenResponse, Error> {
         let unavailable = |detail| Error::Unavailable { detail, problem: None };
         let now = Instant::now();
         if self.limits.end(now) < now {

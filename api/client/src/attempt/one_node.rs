@@ -26,12 +26,12 @@ const PAUSE_MAX: Duration = Duration::from_millis(10);
 impl Client {
     /// Sends a request without a body to `node`, trying each URL that may lead to it. The attempt time-out applies to
     /// each period of silence, not to the whole response.
-    pub(crate) async fn ask_node(&self, node: u64, request: &Request) -> Result<(HeaderMap, Bytes), Error> {
+    pub(crate) async fn request_node(&self, node: u64, request: &Request) -> Result<(HeaderMap, Bytes), Error> {
         // Send a write only to URLs that are known to lead to the node.
         let urls = self.shared.route().urls_for(node, !request.is_write());
         let mut failed = None;
         for (index, url) in urls {
-            let error = match self.ask_node_at(node, index, &url, request).await {
+            let error = match self.request_node_at(node, index, &url, request).await {
                 Ok((response, body)) => {
                     // A proxy may refuse what the node's own URL serves, such as `/metrics`.
                     let is_of_proxy = hints(response.headers()).node.is_none();
@@ -50,7 +50,7 @@ impl Client {
         Err(failed.unwrap_or_else(|| Error::Invalid(format!("the URL of node {node} is not known"))))
     }
 
-    async fn ask_node_at(
+    async fn request_node_at(
         &self,
         node: u64,
         index: usize,
@@ -76,7 +76,7 @@ impl Client {
             let hints = hints(response.headers());
             let misses_max = {
                 let mut route = self.shared.route();
-                route.hear(index, hints);
+                route.record_hints(index, hints);
                 match route.is_balancer(index) {
                     true => MISSES_MAX,
                     false => MISSES_AT_ONE_NODE_MAX,
@@ -92,7 +92,9 @@ impl Client {
             };
             misses += 1;
             if misses >= misses_max || began.elapsed() >= self.options.deadline {
-                return Err(format!("node {node} answered none of {misses} requests to this URL; {last}"));
+                return Err(format!(
+                    "node {node} answered none of {misses} requests to this URL; {last}"
+                ));
             }
             tokio::time::sleep(PAUSE_MAX.mul_f64(rand::random_range(0.0..=1.0))).await;
         };
@@ -182,7 +184,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_proxy_refuses_is_asked_at_the_own_url_of_the_node_that_it_picked() {
+    async fn a_request_that_a_proxy_refuses_goes_to_the_advertised_url() {
         let own = FakeNode::start(|_, _| Reply::Whole(200, Vec::new(), "up 1".to_owned())).await;
         let (_proxy, client) = proxy(&own.url, |path, _| (path == "/metrics").then_some(404)).await;
         assert_eq!(client.metrics_of(1).await.unwrap(), "up 1");

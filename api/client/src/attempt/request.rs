@@ -18,7 +18,7 @@ pub(crate) struct Request {
     pub(super) body: Option<(&'static str, Bytes)>,
     /// A streamed upload, sent instead of `body`.
     pub(super) upload: Option<Arc<Uploading>>,
-    repetition: Repetition,
+    retry_policy: RetryPolicy,
     pub(super) headers: HeaderMap,
     /// How long the request asks the node to wait, in addition to the processing time.
     pub(super) wait: Duration,
@@ -26,7 +26,7 @@ pub(crate) struct Request {
 
 /// The effect of retrying a request.
 #[derive(Debug, Clone)]
-enum Repetition {
+enum RetryPolicy {
     /// A read, which is always safe to retry.
     Read,
     /// A write with an idempotency key. It is applied once, and a retry gets the original response.
@@ -50,7 +50,7 @@ impl Request {
             method: Method::GET,
             path,
             body: None,
-            repetition: Repetition::Read,
+            retry_policy: RetryPolicy::Read,
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
             upload: None,
@@ -58,12 +58,12 @@ impl Request {
     }
 
     /// Creates an idempotent write that is not a command in the Raft log, and so has no idempotency key.
-    pub(crate) fn change(method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Self {
+    pub(crate) fn idempotent(method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Self {
         Self {
             method,
             path,
             body,
-            repetition: Repetition::Idempotent,
+            retry_policy: RetryPolicy::Idempotent,
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
             upload: None,
@@ -75,7 +75,7 @@ impl Request {
             method,
             path,
             body,
-            repetition: Repetition::Keyed(key),
+            retry_policy: RetryPolicy::Keyed(key),
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
             upload: None,
@@ -84,34 +84,34 @@ impl Request {
 
     pub(crate) fn sign_out(path: String) -> Self {
         Self {
-            repetition: Repetition::SignOut,
-            ..Self::change(Method::DELETE, path, None)
+            retry_policy: RetryPolicy::SignOut,
+            ..Self::idempotent(Method::DELETE, path, None)
         }
     }
 
     pub(crate) fn renewal(path: String, body: Option<(&'static str, Bytes)>) -> Self {
         Self {
-            repetition: Repetition::Renewal,
-            ..Self::change(Method::POST, path, body)
+            retry_policy: RetryPolicy::Renewal,
+            ..Self::idempotent(Method::POST, path, body)
         }
     }
 
     pub(crate) fn release(path: String) -> Self {
         Self {
-            repetition: Repetition::Release,
-            ..Self::change(Method::DELETE, path, None)
+            retry_policy: RetryPolicy::Release,
+            ..Self::idempotent(Method::DELETE, path, None)
         }
     }
 
     pub(crate) fn unrepeatable(path: String, body: (&'static str, Bytes)) -> Self {
         Self {
-            repetition: Repetition::Never,
-            ..Self::change(Method::POST, path, Some(body))
+            retry_policy: RetryPolicy::Never,
+            ..Self::idempotent(Method::POST, path, Some(body))
         }
     }
 
     pub(super) fn is_repeatable(&self) -> bool {
-        !matches!(self.repetition, Repetition::Never)
+        !matches!(self.retry_policy, RetryPolicy::Never)
     }
 
     pub(crate) fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
@@ -144,44 +144,44 @@ impl Request {
     }
 
     pub(super) fn is_write(&self) -> bool {
-        !matches!(self.repetition, Repetition::Read)
+        !matches!(self.retry_policy, RetryPolicy::Read)
     }
 
     pub(super) fn key(&self) -> Option<&String> {
-        match &self.repetition {
-            Repetition::Keyed(key) => Some(key),
-            Repetition::Read
-            | Repetition::Idempotent
-            | Repetition::SignOut
-            | Repetition::Renewal
-            | Repetition::Release
-            | Repetition::Never => None,
+        match &self.retry_policy {
+            RetryPolicy::Keyed(key) => Some(key),
+            RetryPolicy::Read
+            | RetryPolicy::Idempotent
+            | RetryPolicy::SignOut
+            | RetryPolicy::Renewal
+            | RetryPolicy::Release
+            | RetryPolicy::Never => None,
         }
     }
 
     /// Returns whether this error status shows that an earlier, uncertain attempt succeeded: 404 after a delete, 401
     /// after a sign-out, or 412 after a release. Requests with a key do not need this, because the node returns the
     /// original response.
-    pub(super) fn is_done_by(&self, status: StatusCode, uncertain: bool) -> bool {
-        let gone = match self.repetition {
-            Repetition::Idempotent if self.method == Method::DELETE => StatusCode::NOT_FOUND,
-            Repetition::SignOut => StatusCode::UNAUTHORIZED,
-            Repetition::Release => StatusCode::PRECONDITION_FAILED,
-            Repetition::Read
-            | Repetition::Keyed(_)
-            | Repetition::Idempotent
-            | Repetition::Renewal
-            | Repetition::Never => return false,
+    pub(super) fn implies_earlier_success(&self, status: StatusCode, uncertain: bool) -> bool {
+        let gone = match self.retry_policy {
+            RetryPolicy::Idempotent if self.method == Method::DELETE => StatusCode::NOT_FOUND,
+            RetryPolicy::SignOut => StatusCode::UNAUTHORIZED,
+            RetryPolicy::Release => StatusCode::PRECONDITION_FAILED,
+            RetryPolicy::Read
+            | RetryPolicy::Keyed(_)
+            | RetryPolicy::Idempotent
+            | RetryPolicy::Renewal
+            | RetryPolicy::Never => return false,
         };
         uncertain && status == gone
     }
 
     /// Returns whether a refusal with this status is conclusive, even after an attempt that may have been applied.
-    pub(super) fn is_settled_by(&self, status: u16) -> bool {
-        match self.repetition {
+    pub(super) fn is_conclusive(&self, status: u16) -> bool {
+        match self.retry_policy {
             // The node sends these statuses before it looks up the key, so they say nothing about the earlier attempt.
-            Repetition::Keyed(_) => !matches!(status, 400 | 401 | 405 | 413 | 415),
-            Repetition::Renewal => matches!(status, 404 | 412),
+            RetryPolicy::Keyed(_) => !matches!(status, 400 | 401 | 405 | 413 | 415),
+            RetryPolicy::Renewal => matches!(status, 404 | 412),
             _ => false,
         }
     }

@@ -154,7 +154,11 @@ async fn a_429_waits_as_long_as_it_was_told() {
     let began = Instant::now();
     client(&[&node.url, &other.url]).send("r", &hello()).await.unwrap();
     assert!(began.elapsed() >= Duration::from_secs(1), "{:?}", began.elapsed());
-    assert_eq!(other.received().len(), 0, "a 429 must not be evaded through another node");
+    assert_eq!(
+        other.received().len(),
+        0,
+        "a 429 must not be evaded through another node"
+    );
 }
 
 #[tokio::test]
@@ -177,7 +181,7 @@ async fn a_node_without_a_leader_is_asked_again_without_waiting_for_its_retry_af
 }
 
 #[tokio::test]
-async fn a_node_that_stands_still_is_left_for_another_with_the_same_key() {
+async fn a_paused_node_causes_failover_with_the_same_key() {
     let paused = FakeNode::start(|_, _| Reply::Silence).await;
     let live = FakeNode::start(|_, _| sent()).await;
     let options = Options {
@@ -193,7 +197,7 @@ async fn a_node_that_stands_still_is_left_for_another_with_the_same_key() {
 }
 
 #[tokio::test]
-async fn a_busy_node_that_says_that_it_lives_keeps_its_time() {
+async fn a_busy_node_that_answers_probes_gets_the_full_attempt_time() {
     let busy = FakeNode::start(|request, _| match request.path.as_str() {
         "/livez" => refused(404, "not_found", "not_applied"),
         _ => Reply::Silence,
@@ -208,7 +212,7 @@ async fn a_busy_node_that_says_that_it_lives_keeps_its_time() {
 }
 
 #[tokio::test]
-async fn a_full_disk_is_told_long_before_the_deadline() {
+async fn a_full_disk_is_reported_long_before_the_deadline() {
     let full = FakeNode::start(|_, _| refused(507, "disk_full", "not_applied")).await;
     let options = Options {
         deadline: Duration::from_secs(60),
@@ -284,7 +288,7 @@ async fn a_read_that_is_refused_after_a_broken_connection_is_refused() {
 }
 
 #[tokio::test]
-async fn a_repetition_that_fails_before_its_key_is_looked_up_settles_nothing() {
+async fn a_retry_refused_before_the_key_lookup_leaves_the_outcome_unknown() {
     for (status, code, settled) in [(401, "unauthenticated", false), (409, "conflict", true)] {
         let node = FakeNode::start(move |_, n| {
             if n == 0 {
@@ -340,7 +344,7 @@ async fn writes_go_straight_to_a_leader_whose_url_was_learnt_from_the_cluster() 
 }
 
 #[tokio::test]
-async fn requests_are_as_the_contract_has_them() {
+async fn requests_match_the_api() {
     let node = FakeNode::start(|request, _| match (request.method.as_str(), request.path.as_str()) {
         ("DELETE", _) => Reply::Whole(204, Vec::new(), String::new()),
         ("GET", path) if path.contains("/messages?") => json(
@@ -416,7 +420,7 @@ async fn requests_are_as_the_contract_has_them() {
 
 /// Cluster changes have no idempotency key, so the node evaluates each retry separately.
 #[tokio::test]
-async fn the_administrators_requests_are_as_the_contract_has_them() {
+async fn admin_requests_match_the_api() {
     let node = FakeNode::start(|request, _| match (request.method.as_str(), request.path.as_str()) {
         ("DELETE", _) => Reply::Whole(204, Vec::new(), String::new()),
         (_, "/v1/cluster/nodes") => json(
@@ -517,7 +521,7 @@ async fn a_change_without_a_key_is_not_settled_by_a_refused_repetition() {
 }
 
 #[tokio::test]
-async fn a_living_nodes_words_are_told_rather_than_that_others_are_dead() {
+async fn an_error_response_is_preferred_to_connection_errors() {
     let quickly = Options {
         deadline: Duration::from_millis(300),
         ..quick()
@@ -565,7 +569,7 @@ async fn a_living_nodes_words_are_told_rather_than_that_others_are_dead() {
 }
 
 #[tokio::test]
-async fn an_answer_that_is_not_of_the_contract_is_told_apart() {
+async fn a_malformed_response_gives_bad_response() {
     let node = FakeNode::start(|_, _| Reply::Whole(200, Vec::new(), "<html>".into())).await;
     let client = client(&[&node.url]);
     let read = client.user("alice").await.unwrap_err();

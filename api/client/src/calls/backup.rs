@@ -67,7 +67,7 @@ impl Client {
     /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn backup_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
         let request = Request::read(path(&["backup", backup, &piece.to_string()])?);
-        let (headers, bytes) = self.ask_node(node, &request).await?;
+        let (headers, bytes) = self.request_node(node, &request).await?;
         let sha256 = headers.get(SHA256_HEADER).and_then(|value| value.to_str().ok());
         match sha256 {
             Some(sha256) => Ok(BackupPiece {

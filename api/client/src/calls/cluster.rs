@@ -151,14 +151,14 @@ impl Client {
     /// Starts adding or replacing a node, and returns the progress. Repeating the call for a change that is running or
     /// finished is harmless.
     pub async fn add_node(&self, node: &NewNode) -> Result<Change, Error> {
-        let request = Request::change(Method::POST, path(&["cluster", "nodes"])?, Some(json(node)));
+        let request = Request::idempotent(Method::POST, path(&["cluster", "nodes"])?, Some(json(node)));
         decode(&self.execute(&request).await?, true)
     }
 
     /// Removes a node, and returns once the removal is committed.
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
         let path = path(&["cluster", "nodes", &id.to_string()])?;
-        let request = Request::change(Method::DELETE, path, None);
+        let request = Request::idempotent(Method::DELETE, path, None);
         self.execute(&request).await.map(drop)
     }
 
@@ -166,7 +166,7 @@ impl Client {
     /// up-to-date log.
     pub async fn transfer(&self, to: Option<u64>) -> Result<u64, Error> {
         let body = json(&Transfer { to });
-        let request = Request::change(Method::POST, path(&["cluster", "transfer"])?, Some(body));
+        let request = Request::idempotent(Method::POST, path(&["cluster", "transfer"])?, Some(body));
         let NewLeader { leader } = decode(&self.execute(&request).await?, true)?;
         Ok(leader)
     }
@@ -176,33 +176,33 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn snapshot(&self, node: u64) -> Result<(), Error> {
-        let request = Request::change(Method::POST, path(&["cluster", "snapshot"])?, None);
-        self.ask_node(node, &request).await.map(drop)
+        let request = Request::idempotent(Method::POST, path(&["cluster", "snapshot"])?, None);
+        self.request_node(node, &request).await.map(drop)
     }
 
     /// Finds and remembers a URL that reaches this node, which may be a load balancer's. Returns the response's `Date`
     /// header, which shows the clock of the node or of a proxy in front of it.
     pub async fn find_node(&self, node: u64) -> Result<Option<String>, Error> {
-        let (headers, _) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
+        let (headers, _) = self.request_node(node, &Request::read(path(&["cluster"])?)).await?;
         Ok(headers.get(DATE).and_then(|date| date.to_str().ok()).map(str::to_owned))
     }
 
     /// Returns the cluster as seen by this node. Call [`Client::cluster`] first, so that the client knows the node's
     /// URL.
     pub async fn cluster_as_seen_by(&self, node: u64) -> Result<Cluster, Error> {
-        let (_, body) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
+        let (_, body) = self.request_node(node, &Request::read(path(&["cluster"])?)).await?;
         decode(&body, false)
     }
 
     /// Returns this node's metrics in the Prometheus text format. Call [`Client::cluster`] first.
     pub async fn metrics_of(&self, node: u64) -> Result<String, Error> {
-        let (_, body) = self.ask_node(node, &Request::read("/metrics".to_owned())).await?;
+        let (_, body) = self.request_node(node, &Request::read("/metrics".to_owned())).await?;
         Ok(String::from_utf8_lossy(&body).into_owned())
     }
 
     /// Checks that this node is ready; otherwise the error gives the reason. Call [`Client::cluster`] first.
     pub async fn readiness_of(&self, node: u64) -> Result<(), Error> {
-        self.ask_node(node, &Request::read("/readyz".to_owned()))
+        self.request_node(node, &Request::read("/readyz".to_owned()))
             .await
             .map(drop)
     }
@@ -216,7 +216,7 @@ impl Client {
     /// Checks the readiness of all known endpoints concurrently, without retries, and returns a result for each.
     pub async fn readyz(&self) -> Vec<Readiness> {
         let asked = self.endpoints().into_iter().map(|endpoint| async {
-            let answer = self.once(&endpoint, &Request::read("/readyz".to_owned())).await;
+            let answer = self.request_once(&endpoint, &Request::read("/readyz".to_owned())).await;
             Readiness {
                 ready: answer.map(drop).map_err(|error| error.to_string()),
                 endpoint,

@@ -200,7 +200,8 @@ impl Client {
     }
 
     pub async fn delete_group(&self, group: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["consumers", group])?).await
+        self.write_no_content(Method::DELETE, path(&["consumers", group])?)
+            .await
     }
 
     /// Fetches the next deliveries. Retries use the same idempotency key, so they get the same deliveries after a

@@ -75,7 +75,7 @@ impl Client {
     /// Permanently removes a message's content and its earlier texts.
     pub async fn redact(&self, room: &str, seq: u64) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string()])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 
     /// Returns one page of a message's earlier texts, oldest first. `limit` is 1 to 500.

@@ -70,7 +70,7 @@ impl Client {
     /// Withdraws a candidate. If it was the leader, the next candidate takes over immediately.
     pub async fn delete_candidate(&self, election: &str, id: &str) -> Result<(), Error> {
         let path = path(&["elections", election, "candidates", id])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 
     pub async fn election(&self, election: &str) -> Result<Election, Error> {

@@ -9,7 +9,7 @@ use super::{Progress, json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
-use crate::wire::{present, schema, word};
+use crate::wire::{present, schema, string_enum};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -79,7 +79,7 @@ pub enum HookDeliveryState {
     Delivered,
 }
 
-word!(HookDeliveryState { "pending" => Pending, "failed" => Failed, "delivered" => Delivered });
+string_enum!(HookDeliveryState { "pending" => Pending, "failed" => Failed, "delivered" => Delivered });
 
 impl HookDeliveryState {
     pub fn as_str(self) -> &'static str {
@@ -148,7 +148,7 @@ impl Client {
     }
 
     pub async fn delete_hook(&self, hook: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["hooks", hook])?).await
+        self.write_no_content(Method::DELETE, path(&["hooks", hook])?).await
     }
 
     /// Returns one page of the hook's deliveries in the given state. `limit` is 1 to 500.
@@ -171,6 +171,6 @@ impl Client {
     /// Sends a failed or already delivered change again.
     pub async fn retry_hook_delivery(&self, hook: &str, id: &str) -> Result<(), Error> {
         let path = path(&["hooks", hook, "deliveries", id, "retry"])?;
-        self.write_silently(Method::POST, path).await
+        self.write_no_content(Method::POST, path).await
     }
 }

@@ -155,7 +155,7 @@ impl Client {
     /// a session token, that session is extended. Pass the returned token to [`Client::with_token`].
     pub async fn sign_in_by_jwt(&self, session: &JwtSession) -> Result<Session, Error> {
         // A retry may create a second session. Nobody has the first one's token, and it simply expires.
-        let request = Request::change(Method::POST, path(&["sessions"])?, Some(json(session)));
+        let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }
 
@@ -167,7 +167,7 @@ impl Client {
     /// Links an external identity to the user, so that the user can sign in with it.
     pub async fn add_identity(&self, user: &str, identity: &NewIdentity) -> Result<(), Error> {
         let path = path(&["users", user, "identities"])?;
-        self.write_body_silently(Method::POST, path, json(identity)).await
+        self.write_body_no_content(Method::POST, path, json(identity)).await
     }
 
     /// Unlinks an external identity from the user. Existing sessions stay valid.
@@ -177,6 +177,6 @@ impl Client {
             ("subject", Some(identity.subject.clone())),
         ];
         let path = with_query(path(&["users", user, "identities"])?, &query);
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 }

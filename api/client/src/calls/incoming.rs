@@ -77,7 +77,7 @@ impl Client {
 
     pub async fn delete_incoming(&self, room: &str, name: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "incoming", name])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 }
 
@@ -88,7 +88,7 @@ mod tests {
     use crate::testing::{FakeNode, Reply, dead_url};
 
     #[tokio::test]
-    async fn a_new_url_is_asked_for_again_only_where_nothing_has_arrived() {
+    async fn creating_a_hook_is_retried_only_if_nothing_was_sent() {
         let node = FakeNode::start(|_, _| Reply::Close).await;
         let client = Client::new(&[dead_url().await, node.url.clone()], Options::default()).unwrap();
         let error = client

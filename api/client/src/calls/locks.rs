@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::wire::{present, schema, word};
+use crate::wire::{present, schema, string_enum};
 
 /// Whether a lock has one holder or can have several.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -15,7 +15,7 @@ pub enum LockMode {
     Shared,
 }
 
-word!(LockMode { "exclusive" => Exclusive, "shared" => Shared });
+string_enum!(LockMode { "exclusive" => Exclusive, "shared" => Shared });
 
 /// A request to acquire a lock.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

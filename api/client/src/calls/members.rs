@@ -8,7 +8,7 @@ use super::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;
-use crate::wire::{present, schema, word};
+use crate::wire::{present, schema, string_enum};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
@@ -46,7 +46,7 @@ pub struct MemberList {
     pub next_cursor: Option<String>,
 }
 
-word!(Role { "owner" => Owner, "moderator" => Moderator, "member" => Member });
+string_enum!(Role { "owner" => Owner, "moderator" => Moderator, "member" => Member });
 
 impl Client {
     /// Returns one page of a room's members. `limit` is 1 to 500.
@@ -63,7 +63,7 @@ impl Client {
     }
 
     pub async fn remove_member(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["rooms", room, "members", user])?)
+        self.write_no_content(Method::DELETE, path(&["rooms", room, "members", user])?)
             .await
     }
 }

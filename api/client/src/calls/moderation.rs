@@ -160,12 +160,12 @@ impl Client {
     /// Bans a user from a room. The user loses membership and can neither read nor write there.
     pub async fn ban(&self, room: &str, user: &str, ban: &NewBan) -> Result<(), Error> {
         let path = path(&["rooms", room, "bans", user])?;
-        self.write_body_silently(Method::PUT, path, json(ban)).await
+        self.write_body_no_content(Method::PUT, path, json(ban)).await
     }
 
     /// Lifts a user's ban.
     pub async fn unban(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["rooms", room, "bans", user])?)
+        self.write_no_content(Method::DELETE, path(&["rooms", room, "bans", user])?)
             .await
     }
 
@@ -176,13 +176,13 @@ impl Client {
 
     /// Invites a user to a room. The user can then join with [`Client::put_member`].
     pub async fn invite(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::PUT, path(&["rooms", room, "invitations", user])?)
+        self.write_no_content(Method::PUT, path(&["rooms", room, "invitations", user])?)
             .await
     }
 
     /// Withdraws or declines an invitation.
     pub async fn uninvite(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["rooms", room, "invitations", user])?)
+        self.write_no_content(Method::DELETE, path(&["rooms", room, "invitations", user])?)
             .await
     }
 
@@ -199,7 +199,7 @@ impl Client {
     /// Starts redacting one user's messages in a room, in the background.
     pub async fn redact_all_of(&self, room: &str, whose: &NewRedactions) -> Result<(), Error> {
         let path = path(&["rooms", room, "redactions"])?;
-        self.write_body_silently(Method::POST, path, json(whose)).await
+        self.write_body_no_content(Method::POST, path, json(whose)).await
     }
 
     /// Returns the progress of the room's bulk redactions.
@@ -213,7 +213,7 @@ impl Client {
         let body = json(&NewReport {
             reason: reason.to_owned(),
         });
-        self.write_body_silently(Method::POST, path, body).await
+        self.write_body_no_content(Method::POST, path, body).await
     }
 
     /// Returns one page of open reports, oldest first. Requires an admin. `limit` is 1 to 500.
@@ -223,7 +223,7 @@ impl Client {
 
     /// Closes a report that has been dealt with.
     pub async fn close_report(&self, report: u64) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["reports", &report.to_string()])?)
+        self.write_no_content(Method::DELETE, path(&["reports", &report.to_string()])?)
             .await
     }
 }

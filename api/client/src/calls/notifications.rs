@@ -9,7 +9,7 @@ use super::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;
-use crate::wire::{Attributes, present, schema, word};
+use crate::wire::{Attributes, present, schema, string_enum};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PushKey {
@@ -102,7 +102,7 @@ pub enum NotificationLevel {
     Nothing,
 }
 
-word!(NotificationLevel { "all" => All, "mentions" => Mentions, "nothing" => Nothing });
+string_enum!(NotificationLevel { "all" => All, "mentions" => Mentions, "nothing" => Nothing });
 
 /// A daily period without notifications. It may span midnight.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -174,12 +174,12 @@ impl Client {
     /// Registers a device to receive the caller's notifications until this client's session ends.
     pub async fn put_device(&self, device: &str, target: &PushTarget) -> Result<(), Error> {
         let path = path(&["me", "devices", device, "push"])?;
-        self.write_body_silently(Method::PUT, path, json(target)).await
+        self.write_body_no_content(Method::PUT, path, json(target)).await
     }
 
     pub async fn delete_device(&self, device: &str) -> Result<(), Error> {
         let path = path(&["me", "devices", device, "push"])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 
     pub async fn notification_settings(&self) -> Result<NotificationSettings, Error> {
@@ -189,6 +189,6 @@ impl Client {
     /// Replaces all of the caller's notification settings.
     pub async fn put_notification_settings(&self, settings: &NotificationSettings) -> Result<(), Error> {
         let path = path(&["me", "notifications"])?;
-        self.write_body_silently(Method::PUT, path, json(settings)).await
+        self.write_body_no_content(Method::PUT, path, json(settings)).await
     }
 }

@@ -64,19 +64,19 @@ impl Client {
     /// Opens a session for a user without a password. Requires an admin.
     pub async fn open_session(&self, user: &str, session: &OpenSession) -> Result<Session, Error> {
         let path = path(&["users", user, "sessions"])?;
-        let request = Request::change(Method::POST, path, Some(json(session)));
+        let request = Request::idempotent(Method::POST, path, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }
 
     /// Creates a one-time token with which the user can set a new password. Requires an admin.
     pub async fn allow_password(&self, user: &str) -> Result<PasswordToken, Error> {
-        let request = Request::change(Method::POST, path(&["users", user, "password-reset"])?, None);
+        let request = Request::idempotent(Method::POST, path(&["users", user, "password-reset"])?, None);
         decode(&self.execute(&request).await?, true)
     }
 
     /// Sets a user's password with a token from `allow_password`. The caller need not be signed in.
     pub async fn set_password(&self, user: &str, new: &NewPassword) -> Result<(), Error> {
-        let request = Request::change(Method::PUT, path(&["users", user, "password"])?, Some(json(new)));
+        let request = Request::idempotent(Method::PUT, path(&["users", user, "password"])?, Some(json(new)));
         self.execute(&request).await.map(drop)
     }
 }

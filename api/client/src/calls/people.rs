@@ -35,11 +35,12 @@ pub struct RoomSettings {
 impl Client {
     /// Blocks a user, so that the caller gets no direct messages, invitations or mentions from them.
     pub async fn block(&self, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::PUT, path(&["me", "blocked", user])?).await
+        self.write_no_content(Method::PUT, path(&["me", "blocked", user])?)
+            .await
     }
 
     pub async fn unblock(&self, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["me", "blocked", user])?)
+        self.write_no_content(Method::DELETE, path(&["me", "blocked", user])?)
             .await
     }
 
@@ -55,7 +56,7 @@ impl Client {
     /// Turns the caller's notifications from a room off or back on.
     pub async fn mute(&self, room: &str, muted: bool) -> Result<(), Error> {
         let path = path(&["rooms", room, "settings"])?;
-        self.write_body_silently(Method::PUT, path, json(&RoomSettings { muted }))
+        self.write_body_no_content(Method::PUT, path, json(&RoomSettings { muted }))
             .await
     }
 }

@@ -33,11 +33,11 @@ impl Client {
     /// Pins a message. Pinning it again has no effect.
     pub async fn pin(&self, room: &str, seq: u64) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "pin"])?;
-        self.write_silently(Method::PUT, path).await
+        self.write_no_content(Method::PUT, path).await
     }
 
     pub async fn unpin(&self, room: &str, seq: u64) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "pin"])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 }

@@ -9,7 +9,7 @@ use crate::attempt::Request;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
-use crate::wire::{present, schema, word};
+use crate::wire::{present, schema, string_enum};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
@@ -23,7 +23,7 @@ pub enum PresenceState {
     Offline,
 }
 
-word!(PresenceState { "online" => Online, "away" => Away, "offline" => Offline });
+string_enum!(PresenceState { "online" => Online, "away" => Away, "offline" => Offline });
 
 /// The presence that the caller sets. It may gain fields, so start from the default value.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -62,13 +62,13 @@ impl Client {
     /// Sets whether the caller is typing in a room. It expires after 6 seconds, so repeat the call every 3 seconds.
     pub async fn typing(&self, room: &str, typing: bool) -> Result<(), Error> {
         let path = path(&["rooms", room, "typing"])?;
-        let request = Request::change(Method::PUT, path, Some(json(&Typing { typing })));
+        let request = Request::idempotent(Method::PUT, path, Some(json(&Typing { typing })));
         self.execute(&request).await.map(drop)
     }
 
     /// Sets the caller's presence. It lasts until a minute after the caller's last feed closes.
     pub async fn put_presence(&self, presence: &NewPresence) -> Result<(), Error> {
-        let request = Request::change(Method::PUT, path(&["presence"])?, Some(json(presence)));
+        let request = Request::idempotent(Method::PUT, path(&["presence"])?, Some(json(presence)));
         self.execute(&request).await.map(drop)
     }
 

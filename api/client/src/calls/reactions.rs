@@ -85,13 +85,13 @@ impl Client {
     /// Adds the caller's reaction, which is an emoji or a short word. Adding it again has no effect.
     pub async fn react(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
-        self.write_silently(Method::PUT, path).await
+        self.write_no_content(Method::PUT, path).await
     }
 
     /// Removes the caller's reaction.
     pub async fn unreact(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 
     /// Like [`Client::history`], but includes the reactions to each message.

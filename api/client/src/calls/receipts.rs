@@ -80,13 +80,13 @@ impl Client {
     /// to a second, because nodes write receipts in batches.
     pub async fn put_receipt(&self, room: &str, receipt: Receipt) -> Result<(), Error> {
         let path = path(&["rooms", room, "receipts"])?;
-        let request = Request::change(Method::PUT, path, Some(json(&receipt)));
+        let request = Request::idempotent(Method::PUT, path, Some(json(&receipt)));
         self.execute(&request).await.map(drop)
     }
 
     /// Like `put_receipt`, for up to 500 rooms. Rooms of which the caller is not a member are ignored.
     pub async fn put_receipts(&self, receipts: &Receipts) -> Result<(), Error> {
-        let request = Request::change(Method::PUT, path(&["receipts"])?, Some(json(receipts)));
+        let request = Request::idempotent(Method::PUT, path(&["receipts"])?, Some(json(receipts)));
         self.execute(&request).await.map(drop)
     }
 

@@ -8,7 +8,7 @@ use super::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
-use crate::wire::{Attributes, present, schema, word};
+use crate::wire::{Attributes, present, schema, string_enum};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
@@ -60,7 +60,7 @@ pub enum Join {
     Invite,
 }
 
-word!(Join { "open" => Open, "invite" => Invite });
+string_enum!(Join { "open" => Open, "invite" => Invite });
 
 /// The limits on a room's history. Messages beyond either limit are deleted after a delay.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -100,7 +100,7 @@ pub struct RoomList {
     pub next_cursor: Option<String>,
 }
 
-word!(RoomKind { "public" => Public, "group" => Group, "direct" => Direct });
+string_enum!(RoomKind { "public" => Public, "group" => Group, "direct" => Direct });
 
 impl Client {
     pub async fn create_room(&self, room: &NewRoom) -> Result<Room, Error> {
@@ -145,6 +145,6 @@ impl Client {
     }
 
     pub async fn delete_room(&self, room: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["rooms", room])?).await
+        self.write_no_content(Method::DELETE, path(&["rooms", room])?).await
     }
 }

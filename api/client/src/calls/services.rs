@@ -11,7 +11,7 @@ use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
-use crate::wire::{Attributes, present, schema, word};
+use crate::wire::{Attributes, present, schema, string_enum};
 
 /// The health that an instance reports. `passing` and `warning` count as healthy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -24,7 +24,7 @@ pub enum InstanceHealth {
     Critical,
 }
 
-word!(InstanceHealth { "passing" => Passing, "warning" => Warning, "critical" => Critical });
+string_enum!(InstanceHealth { "passing" => Passing, "warning" => Warning, "critical" => Critical });
 
 impl InstanceHealth {
     pub fn as_str(self) -> &'static str {
@@ -111,7 +111,7 @@ impl Client {
 
     pub async fn delete_instance(&self, service: &str, instance: &str) -> Result<(), Error> {
         let path = path(&["services", service, instance])?;
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 
     /// Returns the instances of a service. The list is empty for an unknown service.

@@ -81,7 +81,7 @@ impl Client {
     /// that token must be valid.
     pub async fn sign_in(&self, session: &NewSession) -> Result<Session, Error> {
         // A retry may create a second session. Nobody has the first one's token, and it simply expires.
-        let request = Request::change(Method::POST, path(&["sessions"])?, Some(json(session)));
+        let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }
 
@@ -95,7 +95,7 @@ impl Client {
     pub async fn end_session(&self, user: Option<&str>, session: u64) -> Result<(), Error> {
         let query = [("user", user.map(str::to_owned))];
         let path = with_query(path(&["sessions", &session.to_string()])?, &query);
-        self.write_silently(Method::DELETE, path).await
+        self.write_no_content(Method::DELETE, path).await
     }
 
     /// Ends the session that this client's token belongs to.

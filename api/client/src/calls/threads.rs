@@ -67,7 +67,7 @@ impl Client {
     /// Records that the caller has read a thread up to `seq`. The marker never moves backwards.
     pub async fn read_thread(&self, room: &str, thread: u64, seq: u64) -> Result<(), Error> {
         let path = path(&["rooms", room, "threads", &thread.to_string(), "read"])?;
-        let request = Request::change(Method::PUT, path, Some(json(&ThreadRead { seq })));
+        let request = Request::idempotent(Method::PUT, path, Some(json(&ThreadRead { seq })));
         self.execute(&request).await.map(drop)
     }
 }

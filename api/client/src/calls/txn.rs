@@ -10,7 +10,7 @@ use super::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;
-use crate::wire::{Attributes, present, schema, word};
+use crate::wire::{Attributes, present, schema, string_enum};
 
 /// A transaction. If all conditions hold, the operations in `then` run; otherwise those in `else`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -79,7 +79,7 @@ pub enum TxnMethod {
     Delete,
 }
 
-word!(TxnMethod { "POST" => Post, "PUT" => Put, "PATCH" => Patch, "DELETE" => Delete });
+string_enum!(TxnMethod { "POST" => Post, "PUT" => Put, "PATCH" => Patch, "DELETE" => Delete });
 
 impl TxnMethod {
     pub fn as_str(self) -> &'static str {

@@ -54,10 +54,10 @@ impl Client {
     /// Stores a value that only the caller can read.
     pub async fn put_data(&self, key: &str, value: Value) -> Result<(), Error> {
         let (path, body) = (path(&["me", "data", key])?, json(&NewData { value }));
-        self.write_body_silently(Method::PUT, path, body).await
+        self.write_body_no_content(Method::PUT, path, body).await
     }
 
     pub async fn delete_data(&self, key: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["me", "data", key])?).await
+        self.write_no_content(Method::DELETE, path(&["me", "data", key])?).await
     }
 }

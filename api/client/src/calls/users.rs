@@ -8,7 +8,7 @@ use super::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
-use crate::wire::{Attributes, present, schema, word};
+use crate::wire::{Attributes, present, schema, string_enum};
 
 /// A user's role in the whole store, as opposed to a role in a room.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -23,7 +23,7 @@ pub enum UserRole {
     Admin,
 }
 
-word!(UserRole { "user" => User, "service" => Service, "admin" => Admin });
+string_enum!(UserRole { "user" => User, "service" => Service, "admin" => Admin });
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct User {
@@ -127,6 +127,6 @@ impl Client {
     }
 
     pub async fn delete_user(&self, user: &str) -> Result<(), Error> {
-        self.write_silently(Method::DELETE, path(&["users", user])?).await
+        self.write_no_content(Method::DELETE, path(&["users", user])?).await
     }
 }

@@ -96,7 +96,7 @@ async fn a_slow_room_keeps_its_order_and_holds_no_other_back() {
 }
 
 #[tokio::test]
-async fn an_error_gives_the_rest_of_the_room_back_and_a_stop_finishes_what_is_held() {
+async fn an_error_nacks_the_rest_of_the_room_and_a_stop_drains_the_others() {
     let node = node(|poll| match poll {
         0 => batch(&["a1", "a2", "a3", "b1", "b2"]),
         _ => Reply::Silence,
@@ -148,7 +148,7 @@ async fn a_poll_keeps_its_key_through_an_outage_and_a_refusal_ends_the_member() 
 }
 
 #[test]
-fn a_room_that_comes_again_waits_for_its_running_handler() {
+fn a_redelivery_waits_for_the_running_handler_of_its_room() {
     let (mut work, now) = (Work::new(SECOND, SECOND * 60), Instant::now());
     work.add(deliveries(&["a1", "a2", "b1"], 1), now + SECOND);
     let (slow, _) = work.begin().unwrap();
@@ -175,7 +175,7 @@ fn delays_double_up_to_their_bound_and_reasons_fit_the_contract() {
 }
 
 #[test]
-fn a_deleted_room_takes_nothing_from_the_changes_outside_rooms() {
+fn a_deleted_room_does_not_affect_changes_outside_rooms() {
     let unnamed = |ids: &[&str], attempt, gone| {
         let mut all = deliveries(ids, attempt);
         for delivery in &mut all {

@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::{Beating, Pace, gone_is_done, is_final, unavailable};
+use super::{HeartbeatTask, Timing, ignore_not_found, is_final, unavailable};
 use crate::client::Client;
 use crate::error::Error;
 use crate::watch::Watch;
 use crate::wire::{Election, PutCandidate};
 
 /// The delay before reopening the election's stream after a failure. Meanwhile, heartbeats detect changes more slowly.
-const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
+const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A candidate that stays in an election until it resigns or is dropped. If it expires during an outage, it enters
 /// again at the end of the queue.
@@ -38,11 +38,11 @@ pub struct Candidacy {
     client: Client,
     election: String,
     id: String,
-    beating: Beating<Standing>,
+    task: HeartbeatTask<CandidateState>,
 }
 
 #[derive(Debug, Default)]
-struct Standing {
+struct CandidateState {
     /// The candidate's term as leader. `None` if it is not the leader.
     term: Option<Term>,
     /// The refusal that stopped the heartbeats.
@@ -55,8 +55,8 @@ struct Term {
     safe_until: Instant,
 }
 
-impl Standing {
-    fn present_term(&self) -> Option<Term> {
+impl CandidateState {
+    fn current_term(&self) -> Option<Term> {
         self.term.filter(|term| Instant::now() < term.safe_until)
     }
 }
@@ -64,26 +64,29 @@ impl Standing {
 impl Candidacy {
     /// Enters the election. No other process may use the same `id`, or both would be leader at the same time.
     pub async fn enter(client: &Client, election: &str, id: &str, terms: PutCandidate) -> Result<Self, Error> {
-        let pace = Pace::of(terms.ttl_ms);
+        let pace = Timing::of(terms.ttl_ms);
         let asked = Instant::now();
         let entered = client.put_candidate(election, id, &terms).await?;
         let heartbeats = Heartbeats {
             client: pace.client(client),
             election: election.to_owned(),
             id: id.to_owned(),
-            terms,
+            settings: terms,
             pace,
         };
-        let standing = Standing {
+        let standing = CandidateState {
             term: heartbeats.term(&entered, asked),
             refused: None,
         };
-        let (due, watch) = (pace.next(asked, true), client.beside().watch_election(election)?);
+        let (due, watch) = (
+            pace.next(asked, true),
+            client.without_call_options().watch_election(election)?,
+        );
         Ok(Self {
-            client: client.beside(),
+            client: client.without_call_options(),
             election: election.to_owned(),
             id: id.to_owned(),
-            beating: Beating::start(standing, |standing, stop| {
+            task: HeartbeatTask::start(standing, |standing, stop| {
                 heartbeats.run(due, entered.rev, watch, standing, stop)
             }),
         })
@@ -91,7 +94,7 @@ impl Candidacy {
 
     /// Returns the fencing token if the candidate is certain to be the leader, or else `None`.
     pub fn token(&self) -> Option<u64> {
-        self.beating.state.borrow().present_term().map(|term| term.token)
+        self.task.state.borrow().current_term().map(|term| term.token)
     }
 
     /// Waits until the candidate is the leader, retrying through any outage, and returns its fencing token.
@@ -99,14 +102,14 @@ impl Candidacy {
     /// # Errors
     /// Fails if a heartbeat was refused, for example because the session has ended. That ends the candidacy.
     pub async fn elected(&self) -> Result<u64, Error> {
-        let mut state = self.beating.state.clone();
+        let mut state = self.task.state.clone();
         loop {
             {
                 let standing = state.borrow_and_update();
                 if let Some(error) = &standing.refused {
                     return Err(error.clone());
                 }
-                if let Some(term) = standing.present_term() {
+                if let Some(term) = standing.current_term() {
                     return Ok(term.token);
                 }
             }
@@ -119,9 +122,9 @@ impl Candidacy {
     /// Waits until work under this token must stop. That is when another candidate becomes leader, or when heartbeats
     /// keep failing and only a tenth of the ttl (about a second at most) is left.
     pub async fn deposed(&self, token: u64) {
-        let mut state = self.beating.state.clone();
+        let mut state = self.task.state.clone();
         loop {
-            let term = state.borrow_and_update().present_term();
+            let term = state.borrow_and_update().current_term();
             let Some(term) = term.filter(|term| term.token == token) else {
                 return;
             };
@@ -133,8 +136,8 @@ impl Candidacy {
 
     /// Leaves the election, so that the next candidate takes over immediately. Stop any work as leader first.
     pub async fn resign(self) -> Result<(), Error> {
-        self.beating.finish().await;
-        gone_is_done(self.client.delete_candidate(&self.election, &self.id).await)
+        self.task.finish().await;
+        ignore_not_found(self.client.delete_candidate(&self.election, &self.id).await)
     }
 }
 
@@ -142,8 +145,8 @@ struct Heartbeats {
     client: Client,
     election: String,
     id: String,
-    terms: PutCandidate,
-    pace: Pace,
+    settings: PutCandidate,
+    pace: Timing,
 }
 
 impl Heartbeats {
@@ -152,7 +155,7 @@ impl Heartbeats {
         mut due: Instant,
         mut seen_rev: u64,
         mut watch: Watch<Election>,
-        standing: watch::Sender<Standing>,
+        standing: watch::Sender<CandidateState>,
         stop: CancellationToken,
     ) {
         loop {
@@ -162,10 +165,13 @@ impl Heartbeats {
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(due.into()) => {}
                 // An event may be stale, so it can only end a term. Only a heartbeat's response starts one.
-                () = self.news(&mut watch, token, seen_rev) => standing.send_modify(|standing| standing.term = None),
+                () = self.leadership_changed(&mut watch, token, seen_rev) => standing.send_modify(|standing| standing.term = None),
             }
             let asked = Instant::now();
-            let answer = self.client.put_candidate(&self.election, &self.id, &self.terms).await;
+            let answer = self
+                .client
+                .put_candidate(&self.election, &self.id, &self.settings)
+                .await;
             due = self.pace.next(asked, answer.is_ok());
             match answer {
                 Ok(election) => {
@@ -173,7 +179,7 @@ impl Heartbeats {
                     standing.send_modify(|standing| standing.term = self.term(&election, asked));
                 }
                 Err(error) if is_final(&error) => {
-                    standing.send_replace(Standing {
+                    standing.send_replace(CandidateState {
                         term: None,
                         refused: Some(error),
                     });
@@ -185,14 +191,14 @@ impl Heartbeats {
     }
 
     /// Waits until the stream reports that the candidate has gained or lost leadership.
-    async fn news(&self, watch: &mut Watch<Election>, token: Option<u64>, seen_rev: u64) {
+    async fn leadership_changed(&self, watch: &mut Watch<Election>, token: Option<u64>, seen_rev: u64) {
         loop {
             match watch.next().await {
                 Ok(election) if election.rev > seen_rev && self.token(&election) != token => return,
                 Ok(_) => {}
                 Err(error) => {
                     tracing::debug!(election = self.election, %error, "failed to follow the election");
-                    tokio::time::sleep(WATCH_AGAIN_AFTER).await;
+                    tokio::time::sleep(WATCH_RETRY_DELAY).await;
                 }
             }
         }

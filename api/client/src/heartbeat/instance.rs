@@ -5,7 +5,7 @@ use std::time::Instant;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::{Beating, Pace, gone_is_done, is_final, unavailable};
+use super::{HeartbeatTask, Timing, ignore_not_found, is_final, unavailable};
 use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{InstanceHealth, PutInstance};
@@ -17,14 +17,14 @@ pub struct Registration {
     client: Client,
     service: String,
     instance: String,
-    said: watch::Sender<PutInstance>,
+    settings: watch::Sender<PutInstance>,
     /// The heartbeat task. Its state is the error of the last heartbeat, if that failed.
-    beating: Beating<Option<Error>>,
+    task: HeartbeatTask<Option<Error>>,
 }
 
 impl Registration {
     pub async fn start(client: &Client, service: &str, instance: &str, said: PutInstance) -> Result<Self, Error> {
-        let pace = Pace::of(said.ttl_ms);
+        let pace = Timing::of(said.ttl_ms);
         let due = pace.next(Instant::now(), true);
         client.put_instance(service, instance, &said).await?;
         let (said, to_say) = watch::channel(said);
@@ -32,32 +32,32 @@ impl Registration {
             client: pace.client(client),
             service: service.to_owned(),
             instance: instance.to_owned(),
-            to_say,
+            settings: to_say,
             pace,
         };
         Ok(Self {
-            client: client.beside(),
+            client: client.without_call_options(),
             service: service.to_owned(),
             instance: instance.to_owned(),
-            said,
-            beating: Beating::start(None, |failure, stop| heartbeats.run(due, failure, stop)),
+            settings: said,
+            task: HeartbeatTask::start(None, |failure, stop| heartbeats.run(due, failure, stop)),
         })
     }
 
     /// Sets the instance's health. A change is sent immediately, and with every later heartbeat.
     pub fn set_health(&self, health: InstanceHealth) {
-        self.said
+        self.settings
             .send_if_modified(|said| said.health.replace(health).unwrap_or_default() != health);
     }
 
     /// Returns the error of the last heartbeat, or `None` if it succeeded.
     pub fn failure(&self) -> Option<Error> {
-        self.beating.state.borrow().clone()
+        self.task.state.borrow().clone()
     }
 
     /// Waits until a heartbeat is refused, for example because the session has ended. No more are sent after that.
     pub async fn refused(&self) -> Error {
-        let mut state = self.beating.state.clone();
+        let mut state = self.task.state.clone();
         let failure = state.wait_for(|failure| failure.as_ref().is_some_and(is_final)).await;
         failure
             .ok()
@@ -67,8 +67,8 @@ impl Registration {
 
     /// Stops the heartbeats and removes the instance immediately.
     pub async fn deregister(self) -> Result<(), Error> {
-        self.beating.finish().await;
-        gone_is_done(self.client.delete_instance(&self.service, &self.instance).await)
+        self.task.finish().await;
+        ignore_not_found(self.client.delete_instance(&self.service, &self.instance).await)
     }
 }
 
@@ -76,8 +76,8 @@ struct Heartbeats {
     client: Client,
     service: String,
     instance: String,
-    to_say: watch::Receiver<PutInstance>,
-    pace: Pace,
+    settings: watch::Receiver<PutInstance>,
+    pace: Timing,
 }
 
 impl Heartbeats {
@@ -87,9 +87,9 @@ impl Heartbeats {
                 biased;
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(due.into()) => {}
-                Ok(()) = self.to_say.changed() => {}
+                Ok(()) = self.settings.changed() => {}
             }
-            let said = self.to_say.borrow_and_update().clone();
+            let said = self.settings.borrow_and_update().clone();
             let asked = Instant::now();
             let failed = self
                 .client

@@ -5,7 +5,7 @@ use std::time::Instant;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::{Beating, Pace, is_final, unavailable};
+use super::{HeartbeatTask, Timing, is_final, unavailable};
 use crate::client::Client;
 use crate::error::Error;
 use crate::lock::LockGuard;
@@ -19,11 +19,11 @@ pub struct RenewingLock {
     client: Client,
     lock: String,
     token: u64,
-    beating: Beating<Hold>,
+    task: HeartbeatTask<LockState>,
 }
 
 #[derive(Debug)]
-struct Hold {
+struct LockState {
     safe_until: Instant,
     /// The error that stopped the renewals.
     lost: Option<Error>,
@@ -33,10 +33,10 @@ impl RenewingLock {
     /// Acquires a lock with [`Client::acquire_lock`] and starts renewing it.
     pub async fn acquire(client: &Client, lock: &str, wanted: &AcquireLock) -> Result<Self, Error> {
         let guard = LockGuard::acquire(client, lock, wanted).await?;
-        let pace = Pace::of(wanted.ttl_ms);
+        let pace = Timing::of(wanted.ttl_ms);
         let now = Instant::now();
         let left = guard.certain_until().saturating_duration_since(now);
-        let hold = Hold {
+        let hold = LockState {
             safe_until: pace.safe_until(now, u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
             lost: None,
         };
@@ -49,10 +49,10 @@ impl RenewingLock {
         // Waiting for the lock may have used up part of the ttl.
         let due = now + left.saturating_sub(pace.ttl * 2 / 3);
         Ok(Self {
-            client: client.beside(),
+            client: client.without_call_options(),
             lock: lock.to_owned(),
             token: guard.token(),
-            beating: Beating::start(hold, |hold, stop| renewals.run(due, hold, stop)),
+            task: HeartbeatTask::start(hold, |hold, stop| renewals.run(due, hold, stop)),
         })
     }
 
@@ -67,7 +67,7 @@ impl RenewingLock {
 
     /// Returns `false` if the lock is lost or could expire at any moment.
     pub fn is_held(&self) -> bool {
-        let hold = self.beating.state.borrow();
+        let hold = self.task.state.borrow();
         hold.lost.is_none() && Instant::now() < hold.safe_until
     }
 
@@ -75,7 +75,7 @@ impl RenewingLock {
     /// renewals keep failing and only a tenth of the ttl (about a second at most) is left. A forced release is noticed
     /// at the next renewal.
     pub async fn lost(&self) -> Error {
-        let mut state = self.beating.state.clone();
+        let mut state = self.task.state.clone();
         let hold = state.wait_for(|hold| hold.lost.is_some()).await;
         hold.ok()
             .and_then(|hold| hold.lost.clone())
@@ -85,7 +85,7 @@ impl RenewingLock {
     /// Releases the lock. The call is refused with `lock_lost` if the lock was already lost.
     pub async fn release(self) -> Result<(), Error> {
         // A late renewal cannot reacquire the lock, so there is no need to wait for one in flight.
-        drop(self.beating);
+        drop(self.task);
         self.client.release_lock(&self.lock, self.token).await
     }
 }
@@ -94,11 +94,11 @@ struct Renewals {
     client: Client,
     lock: String,
     token: u64,
-    pace: Pace,
+    pace: Timing,
 }
 
 impl Renewals {
-    async fn run(self, mut due: Instant, hold: watch::Sender<Hold>, stop: CancellationToken) {
+    async fn run(self, mut due: Instant, hold: watch::Sender<LockState>, stop: CancellationToken) {
         let mut failure = String::from("no node has answered");
         let lost = loop {
             let safe_until = hold.borrow().safe_until;

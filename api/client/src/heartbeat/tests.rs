@@ -93,13 +93,13 @@ fn a_holder_stops_before_its_time_is_over() {
         (1000, 50, 0),
         (1000, 5000, 900),
     ] {
-        let safe = Pace::of(ttl_ms).safe_until(now, answered_ms) - now;
+        let safe = Timing::of(ttl_ms).safe_until(now, answered_ms) - now;
         assert_eq!(safe, Duration::from_millis(safe_ms), "{ttl_ms} {answered_ms}");
     }
 }
 
 #[tokio::test]
-async fn a_candidate_hears_of_its_turn_from_the_stream_and_believes_only_a_heartbeat() {
+async fn a_candidate_confirms_leadership_from_the_stream_with_a_heartbeat() {
     let heartbeats = Arc::new(AtomicU64::new(0));
     let counted = heartbeats.clone();
     let node = FakeNode::start(move |request, _| match request.method.as_str() {
@@ -124,7 +124,7 @@ async fn a_candidate_hears_of_its_turn_from_the_stream_and_believes_only_a_heart
 }
 
 #[tokio::test]
-async fn an_instance_tells_another_health_at_once_and_a_refusal_ends_its_heartbeats() {
+async fn a_health_change_is_sent_at_once_and_a_refusal_ends_the_heartbeats() {
     let node = FakeNode::start(|_, number| match number {
         0 => json(
             200,

@@ -47,7 +47,7 @@ fn wait_of(request: &Received) -> Option<u64> {
 }
 
 #[tokio::test]
-async fn the_calls_are_those_of_the_contract() {
+async fn lock_requests_match_the_api() {
     let node = FakeNode::start(|request, _| match request.method.as_str() {
         "DELETE" => Reply::Whole(204, Vec::new(), String::new()),
         "GET" if request.path.contains('?') => json(200, value!({"locks": [], "next_cursor": "l61"})),
@@ -89,7 +89,7 @@ async fn the_calls_are_those_of_the_contract() {
 }
 
 #[tokio::test]
-async fn a_wait_goes_on_at_another_node_under_its_key_and_its_time_is_not_the_nodes() {
+async fn a_wait_fails_over_with_its_key_and_is_not_part_of_the_request_timeout() {
     let broken = FakeNode::start(|_, _| Reply::Close).await;
     let stopping = FakeNode::start(|_, _| refused(503, "shutting_down")).await;
     let live = FakeNode::start(|_, _| held(7, 5000)).await;
@@ -104,7 +104,7 @@ async fn a_wait_goes_on_at_another_node_under_its_key_and_its_time_is_not_the_no
 }
 
 #[tokio::test]
-async fn a_node_that_can_do_nothing_is_left_although_it_keeps_the_connection() {
+async fn a_wait_leaves_an_unready_node_that_keeps_the_connection_open() {
     let paused = FakeNode::start(|request, _| {
         if request.path == "/readyz" {
             refused(503, "not_ready")
@@ -278,7 +278,7 @@ async fn a_renewal_or_release_whose_answer_was_lost_is_repeated() {
 }
 
 #[tokio::test]
-async fn a_grant_under_the_callers_key_that_is_over_is_none() {
+async fn an_expired_grant_under_the_callers_key_gives_lock_lost() {
     let node = FakeNode::start(|request, _| match request.method.as_str() {
         "PUT" => held(7, 0),
         _ => refused(412, "lock_lost"),

@@ -21,7 +21,7 @@ pub(super) struct Connection {
 }
 
 /// The reason why a connection could not be opened.
-pub(super) enum NotOpen {
+pub(super) enum OpenError {
     /// The node refused the request, and other nodes would too.
     Refused(Box<Problem>),
     Failed(String),
@@ -31,7 +31,7 @@ pub(super) enum NotOpen {
 pub(super) enum Event {
     Text(Utf8Bytes),
     /// A frame, such as a ping, that only shows that the node is alive.
-    Life,
+    KeepAlive,
     Lost(String),
 }
 
@@ -44,8 +44,8 @@ impl Connection {
         identity: &HeaderMap,
         connect: Duration,
         within: Duration,
-    ) -> Result<(Self, Hints), NotOpen> {
-        let failed = |what: &str, why: &dyn std::fmt::Display| NotOpen::Failed(format!("{what}: {why}"));
+    ) -> Result<(Self, Hints), OpenError> {
+        let failed = |what: &str, why: &dyn std::fmt::Display| OpenError::Failed(format!("{what}: {why}"));
         let socket = tokio::time::timeout(connect, tls::dial(url, trust))
             .await
             .map_err(|_| failed("failed to connect", &"timed out"))?
@@ -64,7 +64,7 @@ impl Connection {
             .headers_mut()
             .insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(SUBPROTOCOL));
         let begun = async {
-            let (stream, _) = client_async(request, socket).await.map_err(not_open)?;
+            let (stream, _) = client_async(request, socket).await.map_err(open_error)?;
             let mut this = Self {
                 stream,
                 unflushed: false,
@@ -80,8 +80,8 @@ impl Connection {
                         };
                         return Ok((this, hints));
                     }
-                    Event::Life => {}
-                    Event::Lost(why) => return Err(NotOpen::Failed(why)),
+                    Event::KeepAlive => {}
+                    Event::Lost(why) => return Err(OpenError::Failed(why)),
                 }
             }
         };
@@ -113,7 +113,7 @@ impl Connection {
                     Some(Ok(_)) => {
                         // A ping queues a pong, which must be flushed.
                         self.unflushed = true;
-                        Event::Life
+                        Event::KeepAlive
                     }
                     Some(Err(error)) => Event::Lost(format!("the connection failed: {error}")),
                     None => Event::Lost("the connection ended".to_owned()),
@@ -141,9 +141,9 @@ impl Connection {
 }
 
 /// Classifies a failed handshake by its status, because the response body may not have arrived.
-fn not_open(error: WsError) -> NotOpen {
+fn open_error(error: WsError) -> OpenError {
     let WsError::Http(response) = error else {
-        return NotOpen::Failed(format!("failed to open a WebSocket: {error}"));
+        return OpenError::Failed(format!("failed to open a WebSocket: {error}"));
     };
     let status = response.status();
     let body = response.body().as_deref().unwrap_or_default();
@@ -158,7 +158,7 @@ fn not_open(error: WsError) -> NotOpen {
         outcome: "not_applied".into(),
     });
     match status.as_u16() {
-        400..=499 if !matches!(status.as_u16(), 408 | 429) => NotOpen::Refused(Box::new(problem)),
-        _ => NotOpen::Failed(format!("{} ({} {})", problem.detail, problem.status, problem.code)),
+        400..=499 if !matches!(status.as_u16(), 408 | 429) => OpenError::Refused(Box::new(problem)),
+        _ => OpenError::Failed(format!("{} ({} {})", problem.detail, problem.status, problem.code)),
     }
 }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 use tokio::sync::mpsc;
 
-use super::connection::{Connection, Event, NotOpen};
-use super::pending::{Order, Pending, Verdict};
+use super::connection::{Connection, Event, OpenError};
+use super::pending::{Pending, QueuedSend, Verdict};
 use crate::client::Client;
 use crate::error::Error;
 use crate::wire::Sent;
@@ -21,11 +21,11 @@ const GRACE: Duration = Duration::from_secs(1);
 /// the other.
 const HOPS_MAX: u32 = 2;
 /// The time-out for closing a connection.
-const CLOSE_WITHIN: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Driver {
     client: Client,
-    orders: mpsc::Receiver<Order>,
+    sends: mpsc::Receiver<QueuedSend>,
     /// The unfinished sends by id, which is the order in which they were made.
     pending: BTreeMap<u64, Pending>,
     /// Whether all handles have been dropped, so that no more orders can arrive.
@@ -33,7 +33,7 @@ pub(super) struct Driver {
 }
 
 /// An open connection, with its node's URL and index in the route.
-struct Reached {
+struct NodeConnection {
     connection: Connection,
     node: usize,
     url: String,
@@ -54,10 +54,10 @@ struct Refusal {
 }
 
 impl Driver {
-    pub(super) fn new(client: Client, orders: mpsc::Receiver<Order>) -> Self {
+    pub(super) fn new(client: Client, orders: mpsc::Receiver<QueuedSend>) -> Self {
         Self {
             client,
-            orders,
+            sends: orders,
             pending: BTreeMap::new(),
             is_closed: false,
         }
@@ -66,39 +66,41 @@ impl Driver {
     pub(super) async fn run(mut self) {
         loop {
             if self.pending.is_empty() {
-                match self.orders.recv().await {
+                match self.sends.recv().await {
                     Some(order) => self.take(order),
                     None => return,
                 }
             }
             let Some(reached) = self.connect().await else { continue };
-            let Reached {
+            let NodeConnection {
                 mut connection,
                 node,
                 url,
             } = reached;
-            match self.converse(&mut connection, node).await {
+            match self.exchange_frames(&mut connection, node).await {
                 Some(why) => {
                     tracing::debug!(url, why, pending = self.pending.len(), "lost a WebSocket connection");
                     let words = format!("{url}: {why}");
-                    self.pending.values_mut().for_each(|pending| pending.lost(&words));
+                    self.pending
+                        .values_mut()
+                        .for_each(|pending| pending.on_disconnect(&words));
                     let mut route = self.client.shared.route();
                     route.failed(node, Instant::now(), None, rand::random_range(0.0..=1.0));
                 }
-                None => return connection.close(CLOSE_WITHIN).await,
+                None => return connection.close(CLOSE_TIMEOUT).await,
             }
         }
     }
 
-    fn take(&mut self, order: Order) {
+    fn take(&mut self, order: QueuedSend) {
         self.pending.insert(order.id, Pending::new(order));
     }
 
     /// Tries nodes until one accepts a connection. Returns `None` if no pending sends are left.
-    async fn connect(&mut self) -> Option<Reached> {
+    async fn connect(&mut self) -> Option<NodeConnection> {
         let mut hops = 0;
         loop {
-            while let Ok(order) = self.orders.try_recv() {
+            while let Ok(order) = self.sends.try_recv() {
                 self.take(order);
             }
             self.expire(Instant::now());
@@ -116,32 +118,37 @@ impl Driver {
                 Ok((connection, hints)) => {
                     let (unknown, better) = {
                         let mut route = self.client.shared.route();
-                        (route.hear(choice.index, hints), route.choose(true, Instant::now()))
+                        (
+                            route.record_hints(choice.index, hints),
+                            route.choose(true, Instant::now()),
+                        )
                     };
                     if unknown {
-                        self.client.learn_later(&choice.url);
+                        self.client.discover_nodes_in_background(&choice.url);
                     }
                     // Prefer the leader, because forwarding by a follower costs both nodes work for every message.
                     if better.index != choice.index && better.wait.is_zero() && hops < HOPS_MAX {
                         hops += 1;
-                        connection.close(CLOSE_WITHIN).await;
+                        connection.close(CLOSE_TIMEOUT).await;
                         continue;
                     }
                     self.client.shared.route().served(choice.index, true);
-                    return Some(Reached {
+                    return Some(NodeConnection {
                         connection,
                         node: choice.index,
                         url: choice.url,
                     });
                 }
-                Err(NotOpen::Refused(problem)) => {
+                Err(OpenError::Refused(problem)) => {
                     for (_, pending) in std::mem::take(&mut self.pending) {
                         pending.refuse((*problem).clone());
                     }
                 }
-                Err(NotOpen::Failed(why)) => {
+                Err(OpenError::Failed(why)) => {
                     let words = format!("{}: {why}", choice.url);
-                    self.pending.values_mut().for_each(|pending| pending.lost(&words));
+                    self.pending
+                        .values_mut()
+                        .for_each(|pending| pending.on_disconnect(&words));
                     let jitter = rand::random_range(0.0..=1.0);
                     self.client
                         .shared
@@ -161,7 +168,7 @@ impl Driver {
 
     /// Exchanges frames until the connection is lost, and returns the reason. Returns `None` once all handles are
     /// dropped and all sends have finished.
-    async fn converse(&mut self, connection: &mut Connection, node: usize) -> Option<String> {
+    async fn exchange_frames(&mut self, connection: &mut Connection, node: usize) -> Option<String> {
         let patience = self.client.options.attempt + GRACE;
         let idle = self.client.options.stream_idle;
         let mut heard = Instant::now();
@@ -179,17 +186,17 @@ impl Driver {
                 event = connection.event() => match event {
                     Event::Text(text) => {
                         heard = Instant::now();
-                        if let Some(why) = self.hear(&text, heard) {
+                        if let Some(why) = self.on_frame(&text, heard) {
                             return Some(why);
                         }
                     }
-                    Event::Life => heard = Instant::now(),
+                    Event::KeepAlive => heard = Instant::now(),
                     Event::Lost(why) => return Some(why),
                 },
-                order = self.orders.recv(), if !self.is_closed => match order {
+                order = self.sends.recv(), if !self.is_closed => match order {
                     Some(order) => {
                         self.take(order);
-                        while let Ok(order) = self.orders.try_recv() {
+                        while let Ok(order) = self.sends.try_recv() {
                             self.take(order);
                         }
                         self.write_due(connection, Instant::now());
@@ -221,7 +228,7 @@ impl Driver {
     }
 
     /// Handles a response frame. Returns a reason if the socket should switch to another node.
-    fn hear(&mut self, text: &str, now: Instant) -> Option<String> {
+    fn on_frame(&mut self, text: &str, now: Instant) -> Option<String> {
         let Ok(Head { id: Some(id), type_ }) = serde_json::from_str(text) else {
             tracing::debug!("ignored a frame without a request id");
             return None;
@@ -248,13 +255,13 @@ impl Driver {
                     }
                 };
                 let pending = self.pending.get_mut(&id)?;
-                match pending.hear(&problem, now, rand::random_range(0.0..=1.0)) {
-                    Verdict::Settled => {
+                match pending.on_problem(&problem, now, rand::random_range(0.0..=1.0)) {
+                    Verdict::Final => {
                         self.pending.remove(&id)?.refuse(problem.problem);
                         None
                     }
-                    Verdict::Again => None,
-                    Verdict::Elsewhere => Some(format!("{} ({})", problem.problem.detail, problem.problem.code)),
+                    Verdict::Retry => None,
+                    Verdict::SwitchNode => Some(format!("{} ({})", problem.problem.detail, problem.problem.code)),
                 }
             }
             _ => None,

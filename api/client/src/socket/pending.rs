@@ -13,7 +13,7 @@ use crate::wire::{Problem, Sent};
 
 /// A send, as passed to the socket's task.
 #[derive(Debug)]
-pub(super) struct Order {
+pub(super) struct QueuedSend {
     pub(super) id: u64,
     pub(super) client_id: String,
     /// The encoded frame, which is the same for every attempt.
@@ -21,12 +21,12 @@ pub(super) struct Order {
     pub(super) deadline: Instant,
     pub(super) answer: oneshot::Sender<Result<Sent, Error>>,
     /// The permit that counts this send as in flight.
-    pub(super) _place: OwnedSemaphorePermit,
+    pub(super) _permit: OwnedSemaphorePermit,
 }
 
 #[derive(Debug)]
 pub(super) struct Pending {
-    order: Order,
+    send: QueuedSend,
     /// The time at which the current attempt was written. `None` if no attempt is in flight.
     sent_at: Option<Instant>,
     /// The earliest time for the next attempt.
@@ -37,31 +37,31 @@ pub(super) struct Pending {
     /// The time of the first of the current run of disk-full errors.
     full_since: Option<Instant>,
     last_problem: Option<Box<Problem>>,
-    last_words: String,
+    last_error: String,
 }
 
 /// The action to take after an error response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// The refusal is final.
-    Settled,
+    Final,
     /// Retry on this connection.
-    Again,
+    Retry,
     /// Retry at another node, because this one cannot serve.
-    Elsewhere,
+    SwitchNode,
 }
 
 impl Pending {
-    pub(super) fn new(order: Order) -> Self {
+    pub(super) fn new(order: QueuedSend) -> Self {
         Self {
-            order,
+            send: order,
             sent_at: None,
             not_before: None,
             uncertain: false,
             failures: 0,
             full_since: None,
             last_problem: None,
-            last_words: String::new(),
+            last_error: String::new(),
         }
     }
 
@@ -71,14 +71,14 @@ impl Pending {
             return None;
         }
         (self.sent_at, self.not_before) = (Some(now), None);
-        Some(self.order.frame.clone())
+        Some(self.send.frame.clone())
     }
 
     /// Returns when this send next needs attention: its deadline, its next attempt, or the time-out of its current
     /// attempt.
     pub(super) fn due(&self, patience: Duration) -> Instant {
         let next = self.not_before.or(self.sent_at.map(|at| at + patience));
-        next.map_or(self.order.deadline, |next| next.min(self.order.deadline))
+        next.map_or(self.send.deadline, |next| next.min(self.send.deadline))
     }
 
     pub(super) fn is_overdue(&self, now: Instant, patience: Duration) -> bool {
@@ -86,25 +86,25 @@ impl Pending {
     }
 
     pub(super) fn has_expired(&self, now: Instant) -> bool {
-        now >= self.order.deadline
+        now >= self.send.deadline
     }
 
     /// Records that the connection was lost. If an attempt was in flight, its outcome is unknown.
-    pub(super) fn lost(&mut self, words: &str) {
+    pub(super) fn on_disconnect(&mut self, words: &str) {
         if self.sent_at.take().is_some() {
             self.uncertain = true;
         }
-        words.clone_into(&mut self.last_words);
+        words.clone_into(&mut self.last_error);
     }
 
     pub(super) fn answer(self, answer: Result<Sent, Error>) {
         // The caller may have dropped its future.
-        let _ = self.order.answer.send(answer);
+        let _ = self.send.answer.send(answer);
     }
 
     /// Fails the send because its deadline has passed.
     pub(super) fn give_up(self) {
-        let detail = match self.last_words.as_str() {
+        let detail = match self.last_error.as_str() {
             "" => "timed out".to_owned(),
             words => format!("timed out: {words}"),
         };
@@ -131,7 +131,7 @@ impl Pending {
     }
 
     fn unknown(&self, detail: String) -> Error {
-        let client_id = &self.order.client_id;
+        let client_id = &self.send.client_id;
         Error::OutcomeUnknown {
             key: None,
             detail: format!("{detail} (client_id {client_id})"),
@@ -139,30 +139,30 @@ impl Pending {
     }
 
     /// Records an error response, and decides whether and where to retry.
-    pub(super) fn hear(&mut self, said: &SocketProblem, now: Instant, jitter: f64) -> Verdict {
+    pub(super) fn on_problem(&mut self, said: &SocketProblem, now: Instant, jitter: f64) -> Verdict {
         let SocketProblem {
             problem,
             retry_after_ms,
         } = said;
         if is_final(problem) {
-            return Verdict::Settled;
+            return Verdict::Final;
         }
         self.sent_at = None;
         self.uncertain |= problem.outcome != "not_applied";
-        self.last_words = format!("{} ({} {})", problem.detail, problem.status, problem.code);
+        self.last_error = format!("{} ({} {})", problem.detail, problem.status, problem.code);
         self.last_problem = Some(Box::new(problem.clone()));
         if problem.status != 507 {
             self.full_since = None;
         } else if now >= *self.full_since.get_or_insert(now) + DISK_FULL_MAX {
-            self.order.deadline = now;
+            self.send.deadline = now;
         }
         if problem.status == 503 {
-            return Verdict::Elsewhere;
+            return Verdict::SwitchNode;
         }
         let asked = Duration::from_millis(retry_after_ms.unwrap_or_default());
         self.not_before = Some(now + asked.max(backoff(self.failures, jitter)));
         self.failures = self.failures.saturating_add(1);
-        Verdict::Again
+        Verdict::Retry
     }
 }
 

@@ -170,7 +170,7 @@ async fn many_sends_are_answered_by_their_ids() {
 }
 
 #[tokio::test]
-async fn what_a_lost_connection_leaves_open_is_sent_again_as_it_was_to_another_node() {
+async fn unanswered_sends_are_resent_unchanged_to_another_node() {
     for ending in [|| Act::Cut, || Act::Close] {
         let first = FakeNode::start(1, move |number, frame| match number {
             0 => sent(frame, 1),
@@ -201,7 +201,7 @@ async fn a_node_that_cannot_serve_is_left_for_another() {
 }
 
 #[tokio::test]
-async fn what_may_succeed_later_is_sent_again_on_the_same_connection() {
+async fn retryable_errors_are_retried_on_the_same_connection() {
     let node = FakeNode::start(1, |number, frame| match number {
         0 => refused(frame, 429, "overloaded", "not_applied"),
         1 => refused(frame, 504, "commit_unknown", "unknown"),

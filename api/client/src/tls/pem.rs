@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_named() {
+    fn errors_explain_why_a_file_is_unreadable() {
         let encrypted = KEY.replace("PRIVATE", "ENCRYPTED PRIVATE");
         let half = &CERTIFICATE[..40];
         for (file, certificate, key) in [

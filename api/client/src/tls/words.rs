@@ -8,7 +8,7 @@ use rustls::{AlertDescription, CertificateError, Error};
 
 /// Returns a readable explanation if the error was caused by TLS, or else `None`.
 pub fn explain(error: &(dyn StdError + 'static)) -> Option<String> {
-    find(error).map(said)
+    find(error).map(describe)
 }
 
 /// Returns whether the peer's certificate was rejected, which retrying will not fix.
@@ -32,11 +32,11 @@ fn find<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
     None
 }
 
-pub(super) fn said(error: &Error) -> String {
+pub(super) fn describe(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(error) => certificate(error),
         Error::NoCertificatesPresented => "the other side presented no certificate".to_owned(),
-        Error::AlertReceived(alert) => alerted(*alert),
+        Error::AlertReceived(alert) => describe_alert(*alert),
         Error::InvalidMessage(_) | Error::InappropriateMessage { .. } => {
             "the other side does not speak TLS at this address".to_owned()
         }
@@ -48,12 +48,12 @@ fn certificate(error: &CertificateError) -> String {
     match error {
         CertificateError::Expired => "the certificate has expired".to_owned(),
         CertificateError::ExpiredContext { time, not_after } => {
-            format!("the certificate expired {} ago", between(*not_after, *time))
+            format!("the certificate expired {} ago", format_interval(*not_after, *time))
         }
         CertificateError::NotValidYet => "the certificate is not valid yet: is a clock wrong?".to_owned(),
         CertificateError::NotValidYetContext { time, not_before } => format!(
             "the certificate only becomes valid in {}: is a clock wrong?",
-            between(*time, *not_before)
+            format_interval(*time, *not_before)
         ),
         CertificateError::UnknownIssuer => {
             "unknown issuer: the certificate is not from a trusted authority (CA); pass the cluster's CA with --ca-file"
@@ -62,10 +62,14 @@ fn certificate(error: &CertificateError) -> String {
         CertificateError::BadSignature => "the certificate was not signed by the authority that it names".to_owned(),
         CertificateError::NotValidForName => "the certificate is for another host".to_owned(),
         CertificateError::NotValidForNameContext { expected, presented } => {
-            let names: Vec<&str> = presented.iter().map(|name| plain(name)).collect();
+            let names: Vec<&str> = presented.iter().map(|name| bare_name(name)).collect();
             format!(
                 "wrong host: the certificate is for {}, not for {}",
-                if names.is_empty() { "no host".to_owned() } else { names.join(", ") },
+                if names.is_empty() {
+                    "no host".to_owned()
+                } else {
+                    names.join(", ")
+                },
                 expected.to_str()
             )
         }
@@ -77,13 +81,13 @@ fn certificate(error: &CertificateError) -> String {
 }
 
 /// Extracts the bare name from `DnsName("a.example")` or `IpAddress(127.0.0.1)`.
-fn plain(name: &str) -> &str {
+fn bare_name(name: &str) -> &str {
     let inner = name.split_once('(').and_then(|(_, rest)| rest.strip_suffix(')'));
     inner.unwrap_or(name).trim_matches('"')
 }
 
 /// Describes a TLS alert that the peer sent.
-fn alerted(alert: AlertDescription) -> String {
+fn describe_alert(alert: AlertDescription) -> String {
     let why = match alert {
         AlertDescription::CertificateExpired => "it has expired, or is not valid yet",
         AlertDescription::UnknownCA => "it does not trust the authority (CA) that has issued it",
@@ -98,7 +102,7 @@ fn alerted(alert: AlertDescription) -> String {
 }
 
 /// Formats the time from `from` to `to` in the largest unit that fits.
-fn between(from: UnixTime, to: UnixTime) -> String {
+fn format_interval(from: UnixTime, to: UnixTime) -> String {
     let seconds = to.as_secs().saturating_sub(from.as_secs());
     let (number, unit) = match seconds {
         0..60 => (seconds, "second"),
@@ -116,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cause_is_found_below_what_wraps_it() {
+    fn a_wrapped_tls_error_is_found() {
         let tls = || Error::InvalidCertificate(CertificateError::UnknownIssuer);
         let wrapped = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, tls()));
         assert!(explain(&wrapped).is_some_and(|said| said.contains("unknown issuer")));
@@ -128,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn times_and_names_are_said_as_people_say_them() {
+    fn times_and_names_are_formatted_readably() {
         let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
         let expired = CertificateError::ExpiredContext {
             time: at(1_000_000),

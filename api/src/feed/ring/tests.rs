@@ -10,45 +10,46 @@ fn text(pieces: &[Piece]) -> String {
 }
 
 fn text_of(changes: &[RoomChange]) -> String {
-    let chunks = write("hall", changes.to_vec()).chunks;
+    let chunks = encode("hall", changes.to_vec()).chunks;
     text(&chunks.into_iter().map(Chunk::whole).collect::<Vec<_>>())
 }
 
 /// For any sequence of queries and any reader position, the reader gets each later change once and in order.
 #[test]
-fn every_reader_gets_what_is_behind_him() {
+fn every_reader_gets_the_changes_after_its_position() {
     let inside = |revision, index| Position { index, ..at(revision) };
     // Revision 20 is a batch of three. The room has no changes at the revisions in between.
     let ends = [at(5), at(6), inside(20, 1), inside(20, 2), at(20), at(30)];
     let all: Vec<RoomChange> = ends.into_iter().map(change).collect();
     let changes = |after: Position, next: Position| -> Vec<RoomChange> {
-        let is_in =
-            |change: &&RoomChange| place(after) < place(change.position) && place(change.position) <= place(next);
+        let is_in = |change: &&RoomChange| {
+            sort_key(after) < sort_key(change.position) && sort_key(change.position) <= sort_key(next)
+        };
         all.iter().filter(is_in).cloned().collect()
     };
     let mut places: Vec<Position> = ends.into();
     places.extend([at(4), at(7), at(19), at(25), at(31)]);
-    places.sort_by_key(|position| place(*position));
+    places.sort_by_key(|position| sort_key(*position));
     for (n, from) in places.iter().enumerate() {
         for middle in &places[n..] {
-            for to in places.iter().filter(|to| place(**to) >= place(*middle)) {
+            for to in places.iter().filter(|to| sort_key(**to) >= sort_key(*middle)) {
                 let mut ring = Ring::default();
                 for (after, next) in [(*from, *middle), (*middle, *to)] {
-                    let given = ring.extend(after, write("hall", changes(after, next)), next, false, after);
+                    let given = ring.extend(after, encode("hall", changes(after, next)), next, false, after);
                     let (pieces, end) = given.expect("the reader was at the ring's end");
                     assert_eq!((text(&pieces), end), (text_of(&changes(after, next)), next));
                 }
                 for reader in &places {
                     let expected = changes(*reader, *to);
-                    match ring.look(*reader, Revision(0)) {
-                        Look::Pieces { pieces, next } => {
+                    match ring.lookup(*reader, Revision(0)) {
+                        Lookup::Pieces { pieces, next } => {
                             assert_eq!((text(&pieces), next), (text_of(&expected), *to));
                             let events: usize = pieces.iter().map(|piece| piece.events).sum();
                             assert_eq!(events, expected.len());
                         }
-                        Look::Nothing => assert!(place(*reader) >= place(*to)),
-                        Look::Elsewhere => assert!(place(*reader) < place(*from)),
-                        Look::Ask => unreachable!("nothing newer is known"),
+                        Lookup::UpToDate => assert!(sort_key(*reader) >= sort_key(*to)),
+                        Lookup::OutOfRange => assert!(sort_key(*reader) < sort_key(*from)),
+                        Lookup::Stale => unreachable!("nothing newer is known"),
                     }
                 }
             }
@@ -59,41 +60,45 @@ fn every_reader_gets_what_is_behind_him() {
 #[test]
 fn nothing_is_handed_out_while_something_newer_is_known() {
     let mut ring = Ring::default();
-    assert_eq!(ring.look(at(1), Revision(0)), Look::Ask);
-    ring.extend(at(0), write("hall", room_changes(1..=3)), at(3), false, at(0))
+    assert_eq!(ring.lookup(at(1), Revision(0)), Lookup::Stale);
+    ring.extend(at(0), encode("hall", room_changes(1..=3)), at(3), false, at(0))
         .unwrap();
-    assert!(matches!(ring.look(at(1), Revision(3)), Look::Pieces { .. }));
-    assert_eq!(ring.look(at(1), Revision(4)), Look::Ask);
-    assert_eq!(ring.look(at(3), Revision(3)), Look::Nothing);
-    assert_eq!(ring.look(at(9), Revision(8)), Look::Nothing, "it queried the state itself");
+    assert!(matches!(ring.lookup(at(1), Revision(3)), Lookup::Pieces { .. }));
+    assert_eq!(ring.lookup(at(1), Revision(4)), Lookup::Stale);
+    assert_eq!(ring.lookup(at(3), Revision(3)), Lookup::UpToDate);
+    assert_eq!(
+        ring.lookup(at(9), Revision(8)),
+        Lookup::UpToDate,
+        "it queried the state itself"
+    );
     // In the middle of a batch, its revision is incomplete.
     let (half, whole) = (Position { index: 2, ..at(4) }, at(4));
-    ring.extend(at(3), write("hall", vec![change(half)]), half, true, at(3))
+    ring.extend(at(3), encode("hall", vec![change(half)]), half, true, at(3))
         .unwrap();
-    assert_eq!(ring.look(at(3), Revision(4)), Look::Ask);
-    ring.extend(half, write("hall", vec![change(whole)]), whole, false, at(3))
+    assert_eq!(ring.lookup(at(3), Revision(4)), Lookup::Stale);
+    ring.extend(half, encode("hall", vec![change(whole)]), whole, false, at(3))
         .unwrap();
-    assert!(matches!(ring.look(at(3), Revision(4)), Look::Pieces { .. }));
+    assert!(matches!(ring.lookup(at(3), Revision(4)), Lookup::Pieces { .. }));
     // The ring is also incomplete after a truncated query, regardless of the latest known revision.
-    let more = write("hall", room_changes(5..=6));
+    let more = encode("hall", room_changes(5..=6));
     ring.extend(whole, more, at(6), true, whole).unwrap();
     assert_eq!(
-        [at(3), at(6)].map(|reader| ring.look(reader, Revision(0))),
-        [Look::Ask, Look::Ask]
+        [at(3), at(6)].map(|reader| ring.lookup(reader, Revision(0))),
+        [Lookup::Stale, Lookup::Stale]
     );
-    ring.extend(at(6), write("hall", Vec::new()), at(7), false, at(6))
+    ring.extend(at(6), encode("hall", Vec::new()), at(7), false, at(6))
         .unwrap();
-    assert_eq!(ring.look(at(7), Revision(0)), Look::Nothing);
+    assert_eq!(ring.lookup(at(7), Revision(0)), Lookup::UpToDate);
     // A result that ends before the position of the reader that made the query.
     assert_eq!(
-        ring.extend(at(7), write("hall", room_changes(8..=9)), at(9), true, at(12)),
+        ring.extend(at(7), encode("hall", room_changes(8..=9)), at(9), true, at(12)),
         None
     );
-    assert_eq!((ring.question(at(12)).0, ring.bytes()), (at(12), 0));
+    assert_eq!((ring.next_query(at(12)).0, ring.bytes()), (at(12), 0));
 }
 
 #[test]
-fn a_text_that_has_changed_takes_what_was_written_with_it() {
+fn an_edit_or_redaction_clears_the_cached_frames() {
     let message = || Message {
         room: "hall".to_owned(),
         seq: quorate_state_machine::Seq(1),
@@ -118,26 +123,26 @@ fn a_text_that_has_changed_takes_what_was_written_with_it() {
         RoomChangeBody::Redacted(Box::new(message())),
     ] {
         let mut ring = Ring::default();
-        ring.extend(at(0), write("hall", room_changes(1..=3)), at(3), false, at(0))
+        ring.extend(at(0), encode("hall", room_changes(1..=3)), at(3), false, at(0))
             .unwrap();
         let changed = RoomChange { position: at(4), body };
-        let written = write("hall", vec![changed]);
+        let written = encode("hall", vec![changed]);
         assert_eq!(
             ring.extend(at(3), written, at(4), false, at(1)),
             None,
             "the reader must query the state again"
         );
-        assert_eq!(ring.look(at(1), Revision(4)), Look::Elsewhere);
-        assert!(matches!(ring.look(at(3), Revision(4)), Look::Pieces { .. }));
+        assert_eq!(ring.lookup(at(1), Revision(4)), Lookup::OutOfRange);
+        assert!(matches!(ring.lookup(at(3), Revision(4)), Lookup::Pieces { .. }));
     }
 }
 
 #[test]
-fn what_is_kept_and_what_a_reader_can_hold_of_it_is_bounded() {
+fn the_ring_and_its_chunks_are_bounded() {
     let mut ring = Ring::default();
     let mut most = 0;
     for revision in (0..20_000).step_by(50) {
-        let written = write("hall", room_changes(revision + 1..=revision + 50));
+        let written = encode("hall", room_changes(revision + 1..=revision + 50));
         ring.extend(at(revision), written, at(revision + 50), false, at(revision))
             .unwrap();
         most = most.max(ring.bytes());
@@ -146,8 +151,8 @@ fn what_is_kept_and_what_a_reader_can_hold_of_it_is_bounded() {
         assert!(ring.chunks.iter().all(|chunk| chunk.bytes <= 4 * CHUNK_BYTES));
     }
     assert!(most > ROOM_BYTES_MAX / 2, "{most}");
-    assert_eq!(ring.look(at(0), Revision(0)), Look::Elsewhere);
-    let Look::Pieces { pieces, next } = ring.look(at(19_990), Revision(20_000)) else {
+    assert_eq!(ring.lookup(at(0), Revision(0)), Lookup::OutOfRange);
+    let Lookup::Pieces { pieces, next } = ring.lookup(at(19_990), Revision(20_000)) else {
         unreachable!("the newest changes are cached");
     };
     assert_eq!(
@@ -155,10 +160,10 @@ fn what_is_kept_and_what_a_reader_can_hold_of_it_is_bounded() {
         (10, at(20_000))
     );
     let oldest = ring.span.unwrap().0;
-    assert!(matches!(ring.look(oldest, Revision(0)), Look::Pieces { .. }));
-    ring.forget();
+    assert!(matches!(ring.lookup(oldest, Revision(0)), Lookup::Pieces { .. }));
+    ring.evict();
     assert_eq!(
-        (ring.bytes(), ring.look(at(20_000), Revision(20_000))),
-        (0, Look::Nothing)
+        (ring.bytes(), ring.lookup(at(20_000), Revision(20_000))),
+        (0, Lookup::UpToDate)
     );
 }

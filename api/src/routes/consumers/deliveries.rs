@@ -5,20 +5,20 @@ use std::time::Duration;
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::changes::Shown;
+use quorate_state_machine::changes::ChangeView;
 use quorate_state_machine::consumers::{
     Delivery, DeliveryId, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries, Taken, VISIBILITY_MS,
 };
 use quorate_state_machine::{Caller, Conditions, Position, fields};
 
-use super::{contents, parsed, shown_lost, within};
+use super::{check_range, contents, parse_list, render_lost};
 use crate::bus::poll::{self, Poll};
 use crate::bus::{acks, scope_of};
 use crate::header_names::IDEMPOTENCY_KEY;
 use crate::json::{Object, bodies};
 use crate::operation::WAIT_MS_MAX;
 use crate::problem::Problem;
-use crate::reply::{self, With};
+use crate::reply::{self, ResponseExt};
 use crate::request::Call;
 use crate::routes::changes;
 use crate::{answer, checks, headers, token};
@@ -26,8 +26,8 @@ use crate::{answer, checks, headers, token};
 /// Takes the next deliveries. It peeks first, and proposes a command only if there is something to take.
 pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     let wire::Next { max, wait_ms } = call.json_or_default()?;
-    let (max, wait_ms) = (changes::count("max", max.map(u64::from))?, wait_ms.unwrap_or(0));
-    within("wait_ms", wait_ms, (0, WAIT_MS_MAX))?;
+    let (max, wait_ms) = (changes::parse_count("max", max.map(u64::from))?, wait_ms.unwrap_or(0));
+    check_range("wait_ms", wait_ms, (0, WAIT_MS_MAX))?;
     let mut intent = call.read_intent(&call.params()?)?;
     // The first peek does not wait for a position, because a linearizable read is as fresh as any write.
     intent.options.min_position = None;
@@ -59,17 +59,17 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
             }
         };
         drop(turn.take());
-        if let Some(taken) = taken.filter(|taken| taken.done != Taken::default()) {
-            let delivered = deliver(&call, take.queue, taken.done, taken.position).await;
+        if let Some(taken) = taken.filter(|taken| taken.result != Taken::default()) {
+            let delivered = deliver(&call, take.queue, taken.result, taken.position).await;
             return delivered.map_err(Problem::with_outcome_unknown);
         }
-        if poll.again(due_in_ms.map(Duration::from_millis)).await? {
-            turn = poll.turn(&group).await;
+        if poll.wait(due_in_ms.map(Duration::from_millis)).await? {
+            turn = poll.lock_group(&group).await;
         }
         if turn.is_none() {
             return Ok(reply::json(StatusCode::OK, &wire::Deliveries::default())?.with_position(peeked.position));
         }
-        intent = poll::locally(&call)?;
+        intent = poll::local_read_intent(&call)?;
     }
 }
 
@@ -77,7 +77,7 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
 /// id is random.
 fn taker(caller: &Caller, key: Option<String>) -> u128 {
     key.map_or_else(rand::random, |key| {
-        let hash = token::hex_of(&[&scope_of(caller), &key]);
+        let hash = token::hex_digest(&[&scope_of(caller), &key]);
         u128::from_str_radix(&hash[..32], 16).expect("32 hex digits are 128 bits")
     })
 }
@@ -85,7 +85,7 @@ fn taker(caller: &Caller, key: Option<String>) -> u128 {
 /// Builds the response, and returns to the queue any deliveries that it does not include. Otherwise they would time out
 /// and count as failed attempts, although no member saw them.
 async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Result<Response, Problem> {
-    let answer = answer_with(call, &taken, at).await;
+    let answer = build_response(call, &taken, at).await;
     // A retry with the same key gets the same deliveries, so a late command must not return them to the queue.
     if answer.is_err() && call.parts.headers.contains_key(IDEMPOTENCY_KEY) {
         return answer.map(|(response, _)| response);
@@ -109,10 +109,10 @@ async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Resul
 }
 
 /// Returns the response and the number of deliveries that fit in it.
-async fn answer_with(call: &Call, taken: &Taken, at: Position) -> Result<(Response, usize), Problem> {
+async fn build_response(call: &Call, taken: &Taken, at: Position) -> Result<(Response, usize), Problem> {
     let contents = contents(call, taken.deliveries.iter().map(|it| it.item).collect(), at).await?;
     let count = contents.len();
-    let written = |(delivery, change): (&Delivery, Shown)| {
+    let written = |(delivery, change): (&Delivery, ChangeView)| {
         Object::default()
             .field("id", &delivery.id.to_string())
             .field("attempt", &delivery.attempt)
@@ -120,9 +120,12 @@ async fn answer_with(call: &Call, taken: &Taken, at: Position) -> Result<(Respon
     };
     let body = Object::default()
         .list("deliveries", taken.deliveries.iter().zip(contents).map(written))
-        .optional("lost", taken.lost.map(shown_lost));
-    let response = reply::json_bytes(StatusCode::OK, body.end()).with_position(at);
-    Ok((answer::held(&call.app, &call.parts.headers, response).await?, count))
+        .optional("lost", taken.lost.map(render_lost));
+    let response = reply::json_bytes(StatusCode::OK, body.finish()).with_position(at);
+    Ok((
+        answer::count_response(&call.app, &call.parts.headers, response).await?,
+        count,
+    ))
 }
 
 pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
@@ -136,7 +139,7 @@ pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
 pub(super) async fn nack(call: Call) -> Result<Response, Problem> {
     let bodies::Nack { ids, delay_ms, reason } = call.json()?;
     let delay_ms = delay_ms.unwrap_or(0);
-    within("delay_ms", delay_ms, (0, *VISIBILITY_MS.end()))?;
+    check_range("delay_ms", delay_ms, (0, *VISIBILITY_MS.end()))?;
     checks::optional(reason.as_deref(), fields::reason)?;
     let nack = |id| {
         let reason = reason.clone();
@@ -159,5 +162,5 @@ fn settle(queue: Queue) -> SettleDeliveries {
 }
 
 fn delivery_ids(ids: &[String]) -> Result<Vec<DeliveryId>, Problem> {
-    parsed("ids", "a delivery id", ids)
+    parse_list("ids", "a delivery id", ids)
 }

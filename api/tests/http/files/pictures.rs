@@ -26,7 +26,7 @@ async fn smaller(node: &Node, path: &str, query: &str) -> RgbImage {
 #[tokio::test]
 async fn each_format_is_resized_once_and_never_enlarged() {
     for format in [ImageFormat::Jpeg, ImageFormat::Png, ImageFormat::WebP, ImageFormat::Gif] {
-        let node = Node::furnished().await;
+        let node = Node::with_fixtures().await;
         let (path, file) = upload(&node, picture(format)).await;
         assert_eq!(
             json!([file["type"], file["width"], file["height"]]),
@@ -39,14 +39,14 @@ async fn each_format_is_resized_once_and_never_enlarged() {
         ] {
             assert_eq!(smaller(&node, &path, query).await.dimensions(), size);
         }
-        assert_eq!(node.replica.files.asked.lock().unwrap().len(), 2);
+        assert_eq!(node.replica.files.requested_ranges.lock().unwrap().len(), 2);
         assert_eq!(node.get(&format!("{path}?width=500")).await.body, picture(format));
     }
 }
 
 #[tokio::test]
 async fn a_photo_is_rotated_by_its_exif_orientation() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let jpeg = picture(ImageFormat::Jpeg);
     let quarter_turn = b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
     let (path, file) = upload(&node, [&jpeg[..2], quarter_turn, &jpeg[2..]].concat()).await;
@@ -58,7 +58,7 @@ async fn a_photo_is_rotated_by_its_exif_orientation() {
 
 #[tokio::test]
 async fn huge_and_damaged_pictures_are_only_served_as_they_are() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let mut huge = picture(ImageFormat::Gif);
     huge[6..10].fill(0x7f);
     let huge_inside =
@@ -107,7 +107,7 @@ fn lossless_webp(side: u32, group: u32) -> Vec<u8> {
 /// Each picture's pixels fit the memory limit, but not together with the decoder's working memory.
 #[tokio::test]
 async fn a_picture_is_refused_for_the_memory_of_its_decoder() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let (path, _) = upload(&node, lossless_webp(64, 300)).await;
     assert_eq!(smaller(&node, &path, "width=8").await.dimensions(), (8, 8));
     for (what, bytes) in [

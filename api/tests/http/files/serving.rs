@@ -12,7 +12,7 @@ use crate::caller::Node;
 
 #[tokio::test]
 async fn media_is_served_inline_and_everything_else_as_an_attachment() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let padded = |head: &[u8]| [head, &[0; 300]].concat();
     for (bytes, media_type, how) in [
         (
@@ -67,7 +67,7 @@ async fn media_is_served_inline_and_everything_else_as_an_attachment() {
 
 #[tokio::test]
 async fn a_file_name_is_sanitized_in_the_header() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let made = node
         .send("POST", "/v1/files?name=%E8%8C%B6%22;%E2%80%AEa.txt", &[], "tea")
         .await;
@@ -80,18 +80,18 @@ async fn a_file_name_is_sanitized_in_the_header() {
 #[tokio::test]
 async fn ranges_and_tags() {
     const ALL: &str = "0123456789";
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let (path, file) = upload(&node, ALL).await;
     let tag = file["digest"].to_string();
-    let head = node.ask("HEAD", &path, &[]).await.expect(200);
+    let head = node.send_empty("HEAD", &path, &[]).await.expect(200);
     assert_eq!((head.header("content-length"), head.header("etag")), ("10", &*tag));
-    node.ask("GET", &path, &[("if-none-match", &format!("\"1\", W/{tag}"))])
+    node.send_empty("GET", &path, &[("if-none-match", &format!("\"1\", W/{tag}"))])
         .await
         .expect(304);
-    node.ask("GET", &path, &[BOB, ("if-none-match", &tag)])
+    node.send_empty("GET", &path, &[BOB, ("if-none-match", &tag)])
         .await
         .expect(403);
-    assert!(node.replica.files.asked.lock().unwrap().is_empty());
+    assert!(node.replica.files.requested_ranges.lock().unwrap().is_empty());
     for (range, if_range, status, part, body) in [
         ("bytes=2-4", &*tag, 206, "bytes 2-4/10", "234"),
         ("bytes=8-99", &tag, 206, "bytes 8-9/10", "89"),
@@ -102,18 +102,21 @@ async fn ranges_and_tags() {
         ("bytes=4-2", &tag, 200, "", ALL),
     ] {
         let reply = node
-            .ask("GET", &path, &[("range", range), ("if-range", if_range)])
+            .send_empty("GET", &path, &[("range", range), ("if-range", if_range)])
             .await
             .expect(status);
         assert_eq!((reply.header("content-range"), &*reply.body), (part, body.as_bytes()));
     }
-    let beyond = node.ask("GET", &path, &[("range", "bytes=10-")]).await.expect(416);
+    let beyond = node
+        .send_empty("GET", &path, &[("range", "bytes=10-")])
+        .await
+        .expect(416);
     assert_eq!(beyond.header("content-range"), "bytes */10");
 }
 
 #[tokio::test]
 async fn a_link_covers_one_file_until_it_expires_or_its_creator_loses_access() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let (other_path, other) = upload(&node, "tea").await;
     let (path, file) = upload(&node, "tea").await;
     let Command::AddFile(added) = node.replica.writes.lock().unwrap().pop().unwrap().0.command else {
@@ -127,7 +130,7 @@ async fn a_link_covers_one_file_until_it_expires_or_its_creator_loses_access() {
     .expect(201);
     let before = node.replica.state();
     let link = node
-        .ask("POST", &format!("{path}/link"), &[BOB])
+        .send_empty("POST", &format!("{path}/link"), &[BOB])
         .await
         .expect(200)
         .json();
@@ -136,7 +139,7 @@ async fn a_link_covers_one_file_until_it_expires_or_its_creator_loses_access() {
 
     let mut config = ApiConfig::default();
     config.accounts.enforced = true;
-    let another = Node::over(node.replica.clone(), config);
+    let another = Node::with_replica(node.replica.clone(), config);
     another.get(&path).await.expect(401);
     assert_eq!(another.get(url).await.expect(200).body, b"tea");
     for changed in [
@@ -153,7 +156,9 @@ async fn a_link_covers_one_file_until_it_expires_or_its_creator_loses_access() {
             .await
             .expect(status);
     }
-    node.ask("DELETE", "/v1/rooms/hall/messages/1", &[]).await.expect(204);
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/1", &[])
+        .await
+        .expect(204);
     another.get(url).await.expect(403);
-    node.ask("GET", &path, &[ANN]).await.expect(200);
+    node.send_empty("GET", &path, &[ANN]).await.expect(200);
 }

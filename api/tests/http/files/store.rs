@@ -20,7 +20,7 @@ pub(crate) struct MemoryFiles {
     pub(super) put_fault: Mutex<Option<ReplicaError>>,
     /// The number of pieces after which the next download fails.
     pub(super) get_fault: Mutex<Option<usize>>,
-    pub(super) asked: Mutex<Vec<Range<u64>>>,
+    pub(super) requested_ranges: Mutex<Vec<Range<u64>>>,
 }
 
 impl FileStore for MemoryFiles {
@@ -42,7 +42,7 @@ impl FileStore for MemoryFiles {
 
     fn get(&self, content: Content, range: Range<u64>) -> BoxFuture<'_, Result<Pieces<'static>, ReplicaError>> {
         let part = self.contents.lock().unwrap()[&content.digest].slice(range.start as usize..range.end as usize);
-        self.asked.lock().unwrap().push(range);
+        self.requested_ranges.lock().unwrap().push(range);
         let mut pieces: Vec<_> = part.chunks(64 << 10).map(|piece| Ok(part.slice_ref(piece))).collect();
         if let Some(good) = self.get_fault.lock().unwrap().take() {
             pieces[good] = Err(io::Error::other("damaged"));

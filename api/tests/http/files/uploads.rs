@@ -15,7 +15,7 @@ async fn small_node() -> Node {
     let mut config = ApiConfig::default();
     let limits = &mut config.limits;
     (limits.file_bytes_max, limits.file_quota_bytes, limits.uploads_max) = (10, 15, 4);
-    Node::furnished_with(config).await
+    Node::with_fixtures_and(config).await
 }
 
 fn silent() -> Body {
@@ -54,7 +54,7 @@ async fn a_repeated_upload_is_the_same_file_also_when_it_has_filled_the_quota() 
 
 #[tokio::test]
 async fn a_failed_upload_creates_no_file() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let before = node.replica.state();
     *node.replica.files.put_fault.lock().unwrap() = Some(ReplicaError::DiskFull);
     node.send("POST", "/v1/files", &[ANN], "tea").await.expect(507);
@@ -66,7 +66,7 @@ async fn a_failed_upload_creates_no_file() {
 #[tokio::test(start_paused = true)]
 async fn a_long_upload_needs_a_minimum_rate() {
     for (piece_bytes, status) in [(64 << 10, 201), (100, 408)] {
-        let node = Node::furnished().await;
+        let node = Node::with_fixtures().await;
         let pieces = stream::iter(0..80).then(move |_| async move {
             tokio::time::sleep(Duration::from_secs(5)).await;
             io::Result::Ok(vec![0; piece_bytes])

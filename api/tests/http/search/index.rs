@@ -5,9 +5,9 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use quorate_api::Replica;
-use quorate_search::{Order, Request, Wanted};
+use quorate_search::{Order, Request, SearchQuery};
 use quorate_state_machine::search::Scope;
-use quorate_state_machine::{NewLife, Revision, RoomId, TrimJournal, TrimRoom, UserId};
+use quorate_state_machine::{NewEpoch, Revision, RoomId, TrimJournal, TrimRoom, UserId};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -19,25 +19,25 @@ const ANY: u64 = u64::MAX;
 
 #[tokio::test]
 async fn removed_text_is_not_found_even_before_the_index_catches_up() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     // The index catches up only when a search runs.
     let index = node.replica.index(ANY, |options| options.behind_max = Duration::MAX);
-    node.say("hall", &["tea forgotten", "tea edited", "tea redacted", "tea kept"])
+    node.send_messages("hall", &["tea forgotten", "tea edited", "tea redacted", "tea kept"])
         .await;
-    node.say("den", &["tea deleted"]).await;
+    node.send_messages("den", &["tea deleted"]).await;
     assert_eq!(found(&node, "root", "tea").await.len(), 5);
 
-    index.allow(0);
+    index.allow_steps(0);
     change(&node, "PATCH", "rooms/hall/messages/2", json!({"text": "coffee"})).await;
     change(&node, "DELETE", "rooms/hall/messages/3", json!({})).await;
     change(&node, "DELETE", "rooms/den", json!({})).await;
     change(&node, "PATCH", "rooms/hall", json!({"retention": {"messages": 3}})).await;
-    node.replica.apply_at_once([TrimRoom { room: RoomId(1) }.into()]);
+    node.replica.apply_as_root([TrimRoom { room: RoomId(1) }.into()]);
     let stale = ask(&node, "root", "tea&limit=1").await;
     assert_eq!(marked(&stale), ["[tea] kept"]);
     assert!(stale["complete"] == false && stale["next_cursor"].is_null(), "{stale}");
 
-    index.allow(ANY);
+    index.allow_steps(ANY);
     assert_eq!(found(&node, "root", "coffee").await, ["[coffee]"]);
     let status = index.search().status();
     assert_eq!((status.messages, status.failures), (2, 0));
@@ -45,7 +45,7 @@ async fn removed_text_is_not_found_even_before_the_index_catches_up() {
 
 #[tokio::test]
 async fn a_partly_built_index_reports_incomplete_results_and_misses_no_change() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     say_all(&node, "hall", (1..=4).map(|n| format!("tea {n}"))).await;
     say_all(&node, "den", (5..=8).map(|n| format!("tea {n}"))).await;
     let index = node.replica.index(1, |options| options.step_messages = 5);
@@ -62,9 +62,9 @@ async fn a_partly_built_index_reports_incomplete_results_and_misses_no_change() 
             json!({"text": "coffee"}),
         )
         .await;
-        node.say(room, &["tea", "tea", "tea"]).await;
+        node.send_messages(room, &["tea", "tea", "tea"]).await;
     }
-    index.allow(ANY);
+    index.allow_steps(ANY);
     assert_eq!(found(&node, "root", "tea").await.len(), 12);
     assert_eq!(found(&node, "root", "coffee").await.len(), 2);
     assert_eq!(index.search().status().messages, 14);
@@ -72,10 +72,10 @@ async fn a_partly_built_index_reports_incomplete_results_and_misses_no_change() 
 
 #[tokio::test]
 async fn building_waits_for_a_state_that_a_crash_has_set_back() {
-    let node = Node::furnished().await;
-    node.say("hall", &["tea", "tea"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["tea", "tea"]).await;
     let older = node.replica.state();
-    node.say("hall", &["tea"]).await;
+    node.send_messages("hall", &["tea"]).await;
     let newer = node.replica.state();
     let index = node.replica.index(1, |options| options.step_messages = 1);
     until(async || index.search().status().messages == 1).await;
@@ -89,7 +89,7 @@ async fn building_waits_for_a_state_that_a_crash_has_set_back() {
     };
     node.replica.set_state(&older);
     wait_for_reads(2).await;
-    index.allow(ANY);
+    index.allow_steps(ANY);
     wait_for_reads(6).await;
     node.replica.set_state(&newer);
     assert_eq!(found(&node, "root", "tea").await.len(), 3);
@@ -97,7 +97,7 @@ async fn building_waits_for_a_state_that_a_crash_has_set_back() {
 
 #[tokio::test]
 async fn the_index_stays_exact_through_many_commits_and_merges() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     let index = node.replica.index(ANY, |options| {
         (options.step_messages, options.scrub_every) = (3, Duration::ZERO)
     });
@@ -108,7 +108,7 @@ async fn the_index_stays_exact_through_many_commits_and_merges() {
         let (text, seq) = (format!("{word} {round}"), last - rng.random_range(0..20));
         let path = format!("rooms/hall/messages/{seq}");
         if !said.contains_key(&seq) || rng.random_bool(0.4) {
-            node.say("hall", &[&text]).await;
+            node.send_messages("hall", &[&text]).await;
             last += 1;
             said.insert(last, text);
         } else if rng.random_bool(0.7) {
@@ -132,8 +132,8 @@ async fn the_index_stays_exact_through_many_commits_and_merges() {
 
 #[tokio::test]
 async fn redacted_words_leave_the_disk_though_nobody_searches() {
-    let node = Node::furnished().await;
-    node.say("hall", &["пароль", "tea"]).await;
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["пароль", "tea"]).await;
     let index = node.replica.index(ANY, |options| {
         (options.behind_max, options.scrub_every) = Default::default()
     });
@@ -156,7 +156,7 @@ async fn redacted_words_leave_the_disk_though_nobody_searches() {
 #[tokio::test]
 async fn the_index_is_rebuilt_after_an_unrecoverable_failure() {
     for mishap in ["journal", "epoch", "panic", "removed", "flipped", "cut"] {
-        let node = Node::furnished().await;
+        let node = Node::with_fixtures().await;
         say_all(
             &node,
             "hall",
@@ -165,17 +165,17 @@ async fn the_index_is_rebuilt_after_an_unrecoverable_failure() {
         .await;
         let index = node.replica.index(ANY, |_| ());
         assert_eq!(found(&node, "root", "tea").await, NOTHING);
-        index.allow(0);
-        node.say("hall", &["tea", "tea", "tea"]).await;
+        index.allow_steps(0);
+        node.send_messages("hall", &["tea", "tea", "tea"]).await;
         let mut files = fs::read_dir(index.dir()).unwrap().map(|file| file.unwrap().path());
         let file = files.find(|file| file.extension() == Some("idx".as_ref())).unwrap();
         let mut bytes = fs::read(&file).unwrap();
         match mishap {
             "journal" => {
                 let through = Revision(u64::MAX);
-                node.replica.apply_at_once([TrimJournal { through }.into()]);
+                node.replica.apply_as_root([TrimJournal { through }.into()]);
             }
-            "epoch" => node.replica.begin(NewLife::at(1 << 50)),
+            "epoch" => node.replica.begin_epoch(NewEpoch::at(1 << 50)),
             "panic" => index.panic_once(),
             "removed" => fs::remove_dir_all(index.dir()).unwrap(),
             "flipped" => {
@@ -184,7 +184,7 @@ async fn the_index_is_rebuilt_after_an_unrecoverable_failure() {
             }
             _ => fs::write(file, &bytes[..10]).unwrap(),
         }
-        index.allow(ANY);
+        index.allow_steps(ANY);
         assert_eq!(found(&node, "root", "tea").await.len(), 3, "{mishap}");
         assert_eq!(found(&node, "root", "a49").await, ["7 [a49] b343"], "{mishap}");
         let status = index.search().status();
@@ -194,14 +194,14 @@ async fn the_index_is_rebuilt_after_an_unrecoverable_failure() {
 
 #[tokio::test]
 async fn too_many_searches_of_one_caller_are_refused() {
-    let node = Node::furnished().await;
+    let node = Node::with_fixtures().await;
     assert_eq!(found(&node, "root", "tea").await, NOTHING);
     let search = node.replica.search().unwrap();
     // These searches all wait for a revision that is never written.
     let mut position = node.replica.status().position;
     position.revision.0 += 1;
     let request = Request {
-        wanted: Wanted::parse("tea"),
+        wanted: SearchQuery::parse("tea"),
         scope: Scope {
             caller: UserId::ROOT,
             rooms: None,

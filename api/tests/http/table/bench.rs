@@ -6,23 +6,23 @@ use quorate_api::replica::ReplicaError;
 use quorate_api::{Accounts, ApiConfig, Limits};
 
 use super::case::{Case, Fault};
-use super::world::World;
+use super::world::Fixture;
 use super::{check, unchanged};
 use crate::caller::{Node, Reply};
 
 /// One node for each configuration that a fault needs. They share one replica, so a change made through any of them is
 /// detected.
-pub(super) struct Bench<'a> {
-    world: &'a World,
+pub(super) struct CaseRunner<'a> {
+    world: &'a Fixture,
     open: Node,
     enforced: Node,
     short_body_timeout: Node,
 }
 
-impl<'a> Bench<'a> {
-    pub(super) fn new(world: &'a World) -> Self {
+impl<'a> CaseRunner<'a> {
+    pub(super) fn new(world: &'a Fixture) -> Self {
         let open = world.node(ApiConfig::default());
-        let over = |config| Node::over(open.replica.clone(), config);
+        let over = |config| Node::with_replica(open.replica.clone(), config);
         let limited = |limits| ApiConfig {
             limits,
             ..ApiConfig::default()
@@ -47,7 +47,7 @@ impl<'a> Bench<'a> {
     }
 
     /// Asserts that the request is refused as the case expects, and changes nothing.
-    pub(super) async fn refuses(&self, case: &Case) {
+    pub(super) async fn assert_refuses(&self, case: &Case) {
         let before = self.open.replica.state();
         let (node, reply) = self.ask(case).await;
         unchanged(case, &before, &node.replica.state());
@@ -59,14 +59,18 @@ impl<'a> Bench<'a> {
     async fn ask(&self, case: &Case) -> (Node, Reply) {
         let node = self.node_for(case).await;
         let arrived = |node: &Node| {
-            let admin = node.replica.admin.lock().unwrap().asked.len();
+            let admin = node.replica.admin.lock().unwrap().calls.len();
             node.replica.writes.lock().unwrap().len() + admin
         };
         let before = arrived(&node);
         let reply = node
-            .call(case.ask.to_request(matches!(case.fault, Fault::SlowBody)))
+            .call(case.request.to_request(matches!(case.fault, Fault::SlowBody)))
             .await;
-        assert_eq!(node.replica.faults_left(), 0, "{case}: the injected error was not consumed");
+        assert_eq!(
+            node.replica.faults_left(),
+            0,
+            "{case}: the injected error was not consumed"
+        );
         let early = [
             "bad_request",
             "method_not_allowed",
@@ -97,7 +101,7 @@ impl<'a> Bench<'a> {
                     limits,
                     ..ApiConfig::default()
                 };
-                Node::over(self.open.replica.clone(), config)
+                Node::with_replica(self.open.replica.clone(), config)
             }
             Fault::SlowBody => shared(&self.short_body_timeout),
             Fault::Limited => self.rate_limited_node(case).await,
@@ -126,12 +130,14 @@ impl<'a> Bench<'a> {
 
     /// Returns a node on which the caller has exhausted the rate limit.
     async fn rate_limited_node(&self, case: &Case) -> Node {
-        if case.ask.is_sign_in() {
+        if case.request.is_sign_in() {
             // A sign-in has no authenticated caller. Its attempts are limited instead, whatever their result.
             let node = self.world.node(ApiConfig::default());
             for _ in 0..10 {
                 node.replica.fail_next(ReplicaError::NoLeader);
-                node.call(case.ask.to_request(false)).await.problem(503, "no_leader");
+                node.call(case.request.to_request(false))
+                    .await
+                    .problem(503, "no_leader");
             }
             return node;
         }
@@ -143,7 +149,7 @@ impl<'a> Bench<'a> {
             limits,
             ..ApiConfig::default()
         });
-        let mut first = case.ask.clone().to("/v1/rooms/hall".to_owned());
+        let mut first = case.request.clone().with_target("/v1/rooms/hall".to_owned());
         (first.method, first.body) = ("GET".to_owned(), None);
         node.call(first.to_request(false)).await.expect(200);
         node

@@ -7,7 +7,7 @@ use http::Request;
 use quorate_api::Limits;
 use quorate_api::replica::{AdminError, NodeStatus, ReplicaError};
 
-use super::world::World;
+use super::world::Fixture;
 use crate::caller::request;
 use crate::identities;
 
@@ -15,15 +15,15 @@ use crate::identities;
 pub(super) struct Case {
     pub(super) status: u16,
     pub(super) code: &'static str,
-    pub(super) ask: Ask,
+    pub(super) request: RequestSpec,
     pub(super) fault: Fault,
     /// A lower-case word that the error's `detail` must contain.
-    pub(super) says: String,
+    pub(super) detail_word: String,
 }
 
 /// The parts of a request, in a form that is easy to modify.
 #[derive(Clone)]
-pub(super) struct Ask {
+pub(super) struct RequestSpec {
     pub(super) method: String,
     /// Path and query.
     pub(super) target: String,
@@ -50,19 +50,22 @@ pub(super) enum Fault {
 }
 
 impl Case {
-    pub(super) fn new(status: u16, code: &'static str, ask: Ask) -> Self {
+    pub(super) fn new(status: u16, code: &'static str, ask: RequestSpec) -> Self {
         Self {
             status,
             code,
-            ask,
+            request: ask,
             fault: Fault::Nothing,
-            says: String::new(),
+            detail_word: String::new(),
         }
     }
 
-    pub(super) fn saying(self, says: &str) -> Self {
+    pub(super) fn with_detail(self, says: &str) -> Self {
         let says = says.to_owned();
-        Self { says, ..self }
+        Self {
+            detail_word: says,
+            ..self
+        }
     }
 
     pub(super) fn with(self, fault: Fault) -> Self {
@@ -70,7 +73,7 @@ impl Case {
     }
 }
 
-impl Ask {
+impl RequestSpec {
     pub(super) fn path(&self) -> &str {
         self.target.split('?').next().unwrap()
     }
@@ -94,20 +97,21 @@ impl Ask {
         self
     }
 
-    pub(super) fn instead(self, header: &str, value: &str) -> Self {
+    pub(super) fn replace_header(self, header: &str, value: &str) -> Self {
         self.without(header).header(header, value)
     }
 
     /// Makes this user the caller. The user need not exist.
-    pub(super) fn by(self, user: &str) -> Self {
-        self.without("authorization").instead("x-quorate-user", user)
+    pub(super) fn as_user(self, user: &str) -> Self {
+        self.without("authorization").replace_header("x-quorate-user", user)
     }
 
     pub(super) fn with_token(self, authorization: &str) -> Self {
-        self.without("x-quorate-user").instead("authorization", authorization)
+        self.without("x-quorate-user")
+            .replace_header("authorization", authorization)
     }
 
-    pub(super) fn to(self, target: String) -> Self {
+    pub(super) fn with_target(self, target: String) -> Self {
         Self { target, ..self }
     }
 
@@ -115,12 +119,12 @@ impl Ask {
     pub(super) fn query(self, pair: &str) -> Self {
         let sign = if self.target.contains('?') { '&' } else { '?' };
         let target = format!("{}{sign}{pair}", self.target);
-        self.to(target)
+        self.with_target(target)
     }
 
     pub(super) fn body(self, body: impl Into<Vec<u8>>) -> Self {
         let body = Some(body.into());
-        Self { body, ..self }.instead("content-type", "application/json")
+        Self { body, ..self }.replace_header("content-type", "application/json")
     }
 
     pub(super) fn to_request(&self, slow: bool) -> Request<Body> {
@@ -138,12 +142,12 @@ impl Ask {
 
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Ask {
+        let RequestSpec {
             method,
             target,
             headers,
             body,
-        } = &self.ask;
+        } = &self.request;
         write!(
             f,
             "{} {} for {method} {target:.200} {headers:?}",
@@ -166,7 +170,7 @@ impl fmt::Display for Case {
 }
 
 /// Parses one case from each line: `STATUS [CODE] CALLER[,HEADER:VALUE]… METHOD TARGET [BODY]`.
-pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<Case> {
+pub(super) fn parse(text: &'static str, with_code: bool, world: &Fixture) -> Vec<Case> {
     let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     let cases = lines.flat_map(|line| {
         let mut rest = line;
@@ -178,7 +182,7 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<C
         let status = word().parse().unwrap();
         let code = if with_code { word() } else { "" };
         let (who, method, target) = (word(), word(), word());
-        let mut ask = Ask {
+        let mut ask = RequestSpec {
             method: method.to_owned(),
             target: filled(target, world),
             headers: Vec::new(),
@@ -188,7 +192,7 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<C
         ask = match headers.next().unwrap() {
             "root" => ask,
             "session" => ask.with_token(&format!("Bearer {}", world.session)),
-            user => ask.by(user),
+            user => ask.as_user(user),
         };
         for header in headers {
             let (name, value) = header.split_once(':').unwrap();
@@ -203,7 +207,7 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<C
             .strip_prefix("/v1/users")
             .filter(|rest| rest.matches('/').count() < 2)
             .map(|rest| format!("/api/users{rest}"));
-        let again = again.map(|target| ask.clone().to(target));
+        let again = again.map(|target| ask.clone().with_target(target));
         [Some(ask), again]
             .into_iter()
             .flatten()
@@ -213,15 +217,15 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<C
 }
 
 /// Expands the placeholders for values that are too long to write out, or are known only at run time.
-fn filled(text: &str, world: &World) -> String {
+fn filled(text: &str, world: &Fixture) -> String {
     let mut text = text
-        .replace("TOKEN", &world.held.to_string())
+        .replace("TOKEN", &world.held_token.to_string())
         .replace("SESSION", &world.session_number.to_string())
         .replace("FILE", &world.file)
         .replace("DELIVERY", &world.delivery)
         .replace("RESET", &world.password_token)
         .replace("REPORT", &world.report.to_string())
-        .replace("LATE", &world.late.to_string());
+        .replace("LATE", &world.late_token.to_string());
     if text.contains("MEMBERS1001") {
         let names: Vec<_> = (0..1001).map(|n| format!("\"u{n}\"")).collect();
         text = text.replace("MEMBERS1001", &names.join(","));

@@ -7,10 +7,10 @@ use quorate_api::replica::Verification;
 use serde_json::{Map, Value, json};
 use tower::ServiceExt;
 
-use super::case::Ask;
+use super::case::RequestSpec;
 use super::route::{Route, routes};
-use super::world::{World, done, world};
-use crate::caller::{Node, in_time};
+use super::world::{Fixture, fixture, send_ok};
+use crate::caller::{Node, with_timeout};
 use crate::resident::{in_own_process, peak_of};
 
 const TIMES_MAX: usize = 10;
@@ -77,22 +77,22 @@ fn fillings() -> Vec<String> {
 }
 
 /// Returns a copy of the world with the longest valid JSON in every place that can store JSON.
-async fn filled(world: &World) -> Node {
+async fn filled(world: &Fixture) -> Node {
     let node = world.node(ApiConfig::default());
     let [long, medium, short] = [65_000, 16_000, 4000].map(|bytes| tiny_objects(bytes).parse::<Value>().unwrap());
-    let write = async |method, path: &str, body| done(&node, "chief", method, path, body).await;
+    let write = async |method, path: &str, body| send_ok(&node, "chief", method, path, body).await;
     for room in ["hall", "den"] {
         let messages = format!("/v1/rooms/{room}/messages");
-        let send = async |body| done(&node, "ann", "POST", &messages, body).await;
+        let send = async |body| send_ok(&node, "ann", "POST", &messages, body).await;
         let seq = send(json!({"text": "a thread", "attributes": long})).await["seq"].clone();
         for thread in [&json!(1), &seq] {
             send(json!({"text": "", "thread": thread, "attributes": long})).await;
         }
-        done(&node, "", "PUT", &format!("{messages}/{seq}/pin"), Value::Null).await;
+        send_ok(&node, "", "PUT", &format!("{messages}/{seq}/pin"), Value::Null).await;
         let report = json!({"reason": "long"});
-        done(&node, "bob", "POST", &format!("{messages}/{seq}/reports"), report).await;
+        send_ok(&node, "bob", "POST", &format!("{messages}/{seq}/reports"), report).await;
     }
-    done(&node, "ann", "PUT", "/v1/me/data/theme", json!({ "value": long })).await;
+    send_ok(&node, "ann", "PUT", "/v1/me/data/theme", json!({ "value": long })).await;
     write("PUT", "/v1/records/stock/tea", json!({ "value": long })).await;
     for n in 0..4 {
         write(
@@ -118,13 +118,13 @@ async fn filled(world: &World) -> Node {
 }
 
 /// Returns another request for the route that handles more JSON than its standard valid request, if there is one.
-fn longer(route: &Route) -> Option<Ask> {
-    let sound = route.sound.clone();
+fn longer(route: &Route) -> Option<RequestSpec> {
+    let sound = route.valid.clone();
     match (route.method.as_str(), route.pattern) {
         ("GET", "/v1/changes") => Some(sound.query("position=start&limit=1000")),
         ("GET", "/v1/sync" | "/v1/stream") => Some(sound.query("position=1.1.1")),
         ("GET", "/v1/rooms/{room}/stream") => Some(sound.query("after=3")),
-        ("GET" | "PUT", "/v1/locks/{lock}") => Some(sound.to("/v1/locks/shared".to_owned())),
+        ("GET" | "PUT", "/v1/locks/{lock}") => Some(sound.with_target("/v1/locks/shared".to_owned())),
         (_, "/v1/consumers/{group}/next") => Some(sound.body(r#"{"max":1000}"#)),
         (_, "/v1/files") => Some(sound.body(vec![0; BODY_BYTES])),
         (_, "/v1/rooms/{room}/messages/batch") => {
@@ -137,7 +137,7 @@ fn longer(route: &Route) -> Option<Ask> {
 
 /// Returns one copy of the valid body for each field, with that field set to the placeholder.
 fn with_holes(route: &Route) -> Vec<String> {
-    let (Some(schema), Some(sound)) = (route.body, &route.sound.body) else {
+    let (Some(schema), Some(sound)) = (route.body, &route.valid.body) else {
         return Vec::new();
     };
     let sound: Map<String, Value> = serde_json::from_slice(sound).unwrap();
@@ -152,8 +152,8 @@ fn with_holes(route: &Route) -> Vec<String> {
 }
 
 /// Sends the request. Returns a description of the failure if it uses too much memory.
-async fn excess(node: &Node, ask: &Ask) -> Option<String> {
-    let ((status, answer_bytes), taken) = peak_of(in_time(async {
+async fn excess(node: &Node, ask: &RequestSpec) -> Option<String> {
+    let ((status, answer_bytes), taken) = peak_of(with_timeout(async {
         let response = node.router.clone().oneshot(ask.to_request(false)).await.unwrap();
         let (status, mut body) = (response.status(), response.into_body());
         let mut bytes = 0;
@@ -178,7 +178,7 @@ async fn excess(node: &Node, ask: &Ask) -> Option<String> {
 async fn excesses(
     node: &Node,
     pattern: &str,
-    sound: &Ask,
+    sound: &RequestSpec,
     mut bodies: Vec<String>,
     fillings: &[String],
 ) -> Vec<String> {
@@ -198,12 +198,12 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
     if !in_own_process("table::costs::every_operation_takes_a_small_multiple_of_its_size") {
         return;
     }
-    let world = world().await;
+    let world = fixture().await;
     let (filled, fillings, mut routes) = (filled(world).await, fillings(), routes(world).await);
     let mut found = Vec::new();
 
     // `routes` omits this route.
-    let hook = done(
+    let hook = send_ok(
         &filled,
         "ann",
         "POST",
@@ -212,7 +212,7 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
     )
     .await;
     let url = hook["url"].as_str().unwrap();
-    let post = Ask {
+    let post = RequestSpec {
         method: "POST".to_owned(),
         target: url[url.find("/in/").unwrap()..].to_owned(),
         headers: Vec::new(),
@@ -223,7 +223,7 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
     // Measure search last, because the index's background threads also allocate memory.
     routes.sort_by_key(|route| route.pattern == "/v1/search");
     for route in routes {
-        let node = Node::over(filled.replica.twin(), ApiConfig::default());
+        let node = Node::with_replica(filled.replica.fork(), ApiConfig::default());
         node.replica.admin.lock().unwrap().verification = Some(Verification {
             index: 7,
             revision: 3,
@@ -231,18 +231,20 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
         });
         // Warm up: the first request builds the OpenAPI document or the search index, once for each node.
         if route.is_probe() {
-            excess(&node, &route.sound).await;
+            excess(&node, &route.valid).await;
         }
         if route.pattern == "/v1/search" {
-            crate::caller::in_time(async { while node.get(&route.sound.target).await.json()["complete"] != true {} })
-                .await;
+            crate::caller::with_timeout(async {
+                while node.get(&route.valid.target).await.json()["complete"] != true {}
+            })
+            .await;
         }
-        for ask in [Some(route.sound.clone()), longer(&route)].iter().flatten() {
+        for ask in [Some(route.valid.clone()), longer(&route)].iter().flatten() {
             found.extend(excess(&node, ask).await);
         }
         // The routes under `/api` have the handlers of those under `/v1`.
         if !route.pattern.starts_with("/api/") {
-            found.extend(excesses(&node, route.pattern, &route.sound, with_holes(&route), &fillings).await);
+            found.extend(excesses(&node, route.pattern, &route.valid, with_holes(&route), &fillings).await);
         }
     }
     assert!(found.is_empty(), "{}", found.join("\n"));

@@ -5,14 +5,14 @@ use quorate_api::replica::{AdminError, RaftState, ReplicaError};
 use serde_json::{Map, Value, json};
 
 use super::NOWHERE;
-use super::case::{Ask, Case, Fault};
+use super::case::{Case, Fault, RequestSpec};
 use super::route::Route;
-use super::world::{USED, World};
+use super::world::{Fixture, USED_KEY};
 
 /// A position from another epoch.
 const EXPIRED: &str = "77.1.1";
 
-pub(super) fn cases(route: &Route, world: &World) -> Vec<Case> {
+pub(super) fn cases(route: &Route, world: &Fixture) -> Vec<Case> {
     let mut cases = no_route(route);
     cases.extend(query(route));
     cases.extend(path(route));
@@ -27,41 +27,41 @@ pub(super) fn cases(route: &Route, world: &World) -> Vec<Case> {
     if !route.is_read() {
         cases.extend(size(route));
     }
-    if route.is_logged() {
+    if route.is_command() {
         cases.extend(conditions(route, world));
     }
     if route.pattern == "/v1/files" {
         let quota = Fault::Bound("files", |limits| limits.file_quota_bytes = 1);
-        cases.push(Case::new(409, "conflict", route.sound.clone()).with(quota));
-        let used = route.sound.clone().header("idempotency-key", USED);
+        cases.push(Case::new(409, "conflict", route.valid.clone()).with(quota));
+        let used = route.valid.clone().header("idempotency-key", USED_KEY);
         cases.push(Case::new(422, "idempotency_mismatch", used));
     }
     if route.pattern.contains("{room}") && !route.pattern.contains("/incoming") {
-        cases.push(Case::new(403, "banned", route.sound.clone().by("mallory")));
+        cases.push(Case::new(403, "banned", route.valid.clone().as_user("mallory")));
     }
     cases.extend(replica(route));
     cases
 }
 
-fn bad(ask: Ask) -> Case {
+fn bad(ask: RequestSpec) -> Case {
     Case::new(400, "bad_request", ask)
 }
 
 fn no_route(route: &Route) -> Vec<Case> {
-    let nowhere = format!("{}{NOWHERE}", route.sound.path());
-    let frob = Ask {
+    let nowhere = format!("{}{NOWHERE}", route.valid.path());
+    let frob = RequestSpec {
         method: "FROB".to_owned(),
-        ..route.sound.clone()
+        ..route.valid.clone()
     };
     vec![
-        Case::new(404, "not_found", route.sound.clone().to(nowhere)),
+        Case::new(404, "not_found", route.valid.clone().with_target(nowhere)),
         Case::new(405, "method_not_allowed", frob),
     ]
 }
 
 fn query(route: &Route) -> Vec<Case> {
-    let sound = &route.sound;
-    let mut cases = vec![bad(sound.clone().query("nonsense=1")).saying("nonsense")];
+    let sound = &route.valid;
+    let mut cases = vec![bad(sound.clone().query("nonsense=1")).with_detail("nonsense")];
     cases.push(bad(sound.clone().query("%zz=1")));
     for (_, name) in route.parameters.iter().filter(|(location, _)| *location == "query") {
         let values: &[&str] = match *name {
@@ -104,13 +104,13 @@ fn query(route: &Route) -> Vec<Case> {
         };
         // If the valid request already has this parameter, drop its query so that the bad value replaces it.
         let bare = match sound.target.contains(&format!("{name}=")) {
-            true => sound.clone().to(sound.path().to_owned()),
+            true => sound.clone().with_target(sound.path().to_owned()),
             false => sound.clone(),
         };
         let pairs = values.iter().map(|value| format!("{name}={value}"));
         cases.extend(pairs.map(|pair| bad(bare.clone().query(&pair))));
         let twice = bare.query(&format!("{name}=1")).query(&format!("{name}=1"));
-        cases.push(bad(twice).saying("twice"));
+        cases.push(bad(twice).with_detail("twice"));
     }
     cases
 }
@@ -118,7 +118,7 @@ fn query(route: &Route) -> Vec<Case> {
 fn path(route: &Route) -> Vec<Case> {
     let (long, longer) = ("x".repeat(129), "x".repeat(257));
     let names = ["%zz", "%ff", "a%20b", "a%2Fb", "e%CC%81", &long];
-    let segments: Vec<&str> = route.sound.path().split('/').collect();
+    let segments: Vec<&str> = route.valid.path().split('/').collect();
     let mut cases = Vec::new();
     for (n, segment) in route.pattern.split('/').enumerate() {
         let values: &[&str] = match segment {
@@ -137,15 +137,15 @@ fn path(route: &Route) -> Vec<Case> {
         for value in values {
             let mut bad_one = segments.clone();
             bad_one[n] = value;
-            let target = route.sound.target.replacen(route.sound.path(), &bad_one.join("/"), 1);
-            cases.push(bad(route.sound.clone().to(target)));
+            let target = route.valid.target.replacen(route.valid.path(), &bad_one.join("/"), 1);
+            cases.push(bad(route.valid.clone().with_target(target)));
         }
     }
     cases
 }
 
 /// Returns cases with malformed headers. These are refused even if the route does not use the header.
-fn headers(route: &Route, world: &World) -> Vec<Case> {
+fn headers(route: &Route, world: &Fixture) -> Vec<Case> {
     let long = "k".repeat(129);
     let mut all: Vec<(&str, Vec<&str>)> = Vec::new();
     if !route.is_probe() {
@@ -178,29 +178,29 @@ fn headers(route: &Route, world: &World) -> Vec<Case> {
     }
     let mut cases = Vec::new();
     for (name, values) in all {
-        let sound = route.sound.clone();
+        let sound = route.valid.clone();
         cases.extend(
             values
                 .iter()
-                .map(|value| bad(sound.clone().instead(name, value)).saying(name)),
+                .map(|value| bad(sound.clone().replace_header(name, value)).with_detail(name)),
         );
         let good = if name.contains("position") || name == "last-event-id" {
             "1.0.1"
         } else {
             "1"
         };
-        cases.push(bad(sound.without(name).header(name, good).header(name, good)).saying(name));
+        cases.push(bad(sound.without(name).header(name, good).header(name, good)).with_detail(name));
     }
     if !route.is_probe() {
         let token = format!("Bearer {}", world.session);
-        let two = route.sound.clone().with_token(&token).header("x-quorate-user", "ann");
-        cases.push(bad(two).saying("x-quorate-user"));
+        let two = route.valid.clone().with_token(&token).header("x-quorate-user", "ann");
+        cases.push(bad(two).with_detail("x-quorate-user"));
     }
     cases
 }
 
 fn body(route: &Route) -> Vec<Case> {
-    let sound = &route.sound;
+    let sound = &route.valid;
     let whole = sound
         .body
         .clone()
@@ -220,13 +220,13 @@ fn body(route: &Route) -> Vec<Case> {
         fields.insert(name.to_owned(), value);
         sound.clone().body(Value::Object(fields).to_string())
     };
-    cases.push(bad(with("nonsense", json!(1))).saying("nonsense"));
+    cases.push(bad(with("nonsense", json!(1))).with_detail("nonsense"));
     let schema = route.body.unwrap();
     for name in schema["required"].as_array().into_iter().flatten() {
         let name = name.as_str().unwrap();
         let mut fields = fields.clone();
         fields.remove(name).expect("the valid request has all required fields");
-        cases.push(bad(sound.clone().body(Value::Object(fields).to_string())).saying(name));
+        cases.push(bad(sound.clone().body(Value::Object(fields).to_string())).with_detail(name));
     }
     for name in schema["properties"].as_object().into_iter().flat_map(Map::keys) {
         // The fields `data` and `value` accept any JSON type.
@@ -243,7 +243,7 @@ fn body(route: &Route) -> Vec<Case> {
         Case::new(
             415,
             "unsupported_media_type",
-            sound.clone().instead("content-type", value),
+            sound.clone().replace_header("content-type", value),
         )
     };
     cases.push(plain("text/plain"));
@@ -261,10 +261,10 @@ fn body(route: &Route) -> Vec<Case> {
 }
 
 fn size(route: &Route) -> Vec<Case> {
-    let sound = match route.sound.body {
-        Some(_) => route.sound.clone(),
+    let sound = match route.valid.body {
+        Some(_) => route.valid.clone(),
         // A body is read even if the route ignores it, because it is part of the idempotency fingerprint.
-        None => route.sound.clone().body("{}"),
+        None => route.valid.clone().body("{}"),
     };
     let too_many = if route.pattern == "/v1/files" {
         "104857601"
@@ -278,31 +278,31 @@ fn size(route: &Route) -> Vec<Case> {
     vec![Case::new(413, "too_large", large), slow]
 }
 
-fn caller(route: &Route, world: &World) -> Vec<Case> {
+fn caller(route: &Route, world: &Fixture) -> Vec<Case> {
     let nobody = |ask| Case::new(401, "unauthenticated", ask);
     let unknown = format!("Bearer qst_{}", "0".repeat(64));
-    let ended = format!("Bearer {}", world.ended);
+    let ended = format!("Bearer {}", world.expired_session);
     let tokens = ["Bearer x", "Bearer", "Basic cm9vdDp4", &unknown, &ended];
-    let mut cases: Vec<Case> = tokens.map(|token| nobody(route.sound.clone().with_token(token))).into();
+    let mut cases: Vec<Case> = tokens.map(|token| nobody(route.valid.clone().with_token(token))).into();
     // A sign-in needs no authenticated caller.
     if !route.is_sign_in() {
-        cases.extend(["nobody", "root"].map(|user| nobody(route.sound.clone().by(user))));
-        let bare = route.sound.clone().without("authorization");
+        cases.extend(["nobody", "root"].map(|user| nobody(route.valid.clone().as_user(user))));
+        let bare = route.valid.clone().without("authorization");
         cases.push(nobody(bare.clone()).with(Fault::Enforced));
-        cases.push(nobody(bare.by("ann")).with(Fault::Enforced));
+        cases.push(nobody(bare.as_user("ann")).with(Fault::Enforced));
     }
     cases
 }
 
 fn node(route: &Route) -> Vec<Case> {
     // Root has no rate limit, so call as ann. A request with a token already uses ann's session.
-    let limited = match route.sound.headers.iter().any(|(name, _)| name == "authorization") {
-        true => route.sound.clone(),
-        false => route.sound.clone().by("ann"),
+    let limited = match route.valid.headers.iter().any(|(name, _)| name == "authorization") {
+        true => route.valid.clone(),
+        false => route.valid.clone().as_user("ann"),
     };
     let mut cases = vec![Case::new(429, "rate_limited", limited).with(Fault::Limited)];
     let mut full = |bound, reach| {
-        let case = Case::new(429, "overloaded", route.sound.clone());
+        let case = Case::new(429, "overloaded", route.valid.clone());
         cases.push(case.with(Fault::Bound(bound, reach)));
     };
     full("concurrent requests", |limits| {
@@ -312,7 +312,7 @@ fn node(route: &Route) -> Vec<Case> {
     if route.pattern == "/v1/files/{file}" {
         full("downloads", |limits| limits.downloads_max = 0);
     }
-    if route.sound.body.is_some() && route.pattern != "/v1/files" {
+    if route.valid.body.is_some() && route.pattern != "/v1/files" {
         full("body bytes", |limits| limits.bodies_bytes_max = 1);
     }
     if route.pattern.ends_with("/stream") {
@@ -323,7 +323,7 @@ fn node(route: &Route) -> Vec<Case> {
     }
     if route.pattern == "/v1/locks/{lock}" && route.method == "PUT" {
         let waits = route
-            .sound
+            .valid
             .clone()
             .body(r#"{"owner":"o","ttl_ms":1000,"wait_ms":1000}"#);
         let none = Fault::Bound("waiting requests", |limits| limits.waits_max = 0);
@@ -332,8 +332,8 @@ fn node(route: &Route) -> Vec<Case> {
     cases
 }
 
-fn conditions(route: &Route, world: &World) -> Vec<Case> {
-    let sound = &route.sound;
+fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
+    let sound = &route.valid;
     let mut cases = Vec::new();
     let lost = |lock: &str, token: u64| {
         let guard = format!("{lock};token={token}");
@@ -342,8 +342,8 @@ fn conditions(route: &Route, world: &World) -> Vec<Case> {
     // A wrong token, a free lock, an expired lock, and a lock that never existed.
     cases.extend([
         lost("held", 1),
-        lost("free", world.held),
-        lost("late", world.late),
+        lost("free", world.held_token),
+        lost("late", world.late_token),
         lost("never", 1),
     ]);
     let other = sound.clone().header("if-match", "\"999\"");
@@ -367,7 +367,7 @@ fn conditions(route: &Route, world: &World) -> Vec<Case> {
         cases.push(Case::new(412, "precondition_failed", none));
     }
     if route.takes_keys() {
-        let used = sound.clone().header("idempotency-key", USED);
+        let used = sound.clone().header("idempotency-key", USED_KEY);
         cases.push(Case::new(422, "idempotency_mismatch", used));
     }
     cases
@@ -389,12 +389,12 @@ fn replica(route: &Route) -> Vec<Case> {
         (504, "commit_unknown", unknown()),
         (507, "disk_full", ReplicaError::DiskFull),
     ];
-    let asks_only = route.is_read() || route.is_passing();
+    let asks_only = route.is_read() || route.is_ephemeral();
     let rest = if asks_only { &of_reads[..] } else { &of_writes };
     let expired = [(410, "position_expired", ReplicaError::PositionExpired)];
     let expired = if route.takes_positions() { &expired[..] } else { &[] };
     for (status, code, error) in errors.iter().chain(rest).chain(expired).cloned() {
-        let case = Case::new(status, code, route.sound.clone());
+        let case = Case::new(status, code, route.valid.clone());
         cases.push(if route.is_admin() {
             case.with(Fault::Admin(error.into()))
         } else if asks_only {
@@ -405,10 +405,12 @@ fn replica(route: &Route) -> Vec<Case> {
     }
     if ["/v1/cluster", "/v1/ws"].contains(&route.pattern) {
         // Root's request needs no read of the state. Call as a user, who must be looked up there.
-        cases.iter_mut().for_each(|case| case.ask = case.ask.clone().by("ann"));
+        cases
+            .iter_mut()
+            .for_each(|case| case.request = case.request.clone().as_user("ann"));
     }
     if route.takes_positions() {
-        let expired = route.sound.clone().header("x-quorate-min-position", EXPIRED);
+        let expired = route.valid.clone().header("x-quorate-min-position", EXPIRED);
         cases.push(Case::new(410, "position_expired", expired));
     }
     if route.is_admin() {
@@ -420,13 +422,13 @@ fn replica(route: &Route) -> Vec<Case> {
             (422, "invalid", AdminError::Invalid(why())),
             (507, "disk_full", AdminError::Replica(ReplicaError::DiskFull)),
         ] {
-            cases.push(Case::new(status, code, route.sound.clone()).with(Fault::Admin(error)));
+            cases.push(Case::new(status, code, route.valid.clone()).with(Fault::Admin(error)));
         }
     }
     if route.is_probe() {
         cases.clear();
     }
-    let status = |status, code, fault| Case::new(status, code, route.sound.clone()).with(Fault::Status(fault));
+    let status = |status, code, fault| Case::new(status, code, route.valid.clone()).with(Fault::Status(fault));
     match route.pattern {
         "/readyz" => cases.push(status(503, "not_ready", |status| status.leader = None)),
         "/leader" => {

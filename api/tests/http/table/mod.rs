@@ -20,7 +20,7 @@ mod world;
 use std::collections::BTreeSet;
 
 use axum::body::Body;
-use bench::Bench;
+use bench::CaseRunner;
 use case::{Case, Fault, parse};
 use quorate_api::ApiConfig;
 use quorate_api::replica::Replica;
@@ -29,7 +29,7 @@ use quorate_state_machine::keys::Key;
 use route::{Route, routes};
 use serde_json::Value;
 use tower::ServiceExt;
-use world::{World, world};
+use world::{Fixture, fixture};
 
 use crate::caller::{Node, Reply};
 use crate::contract;
@@ -164,7 +164,7 @@ fn is_queue_route(pattern: &str) -> bool {
     pattern.contains("/incoming") || matches!(pattern.split('/').nth(2), Some("changes" | "consumers" | "hooks"))
 }
 
-async fn cases(world: &World) -> Vec<Case> {
+async fn cases(world: &Fixture) -> Vec<Case> {
     let mut cases = parse(include_str!("rows.txt"), true, world);
     for route in routes(world).await {
         cases.extend(every_route::cases(&route, world));
@@ -173,13 +173,13 @@ async fn cases(world: &World) -> Vec<Case> {
 }
 
 async fn every_cell(status: u16, code: &str) {
-    let world = world().await;
-    let bench = Bench::new(world);
+    let world = fixture().await;
+    let bench = CaseRunner::new(world);
     let mut cases = cases(world).await;
     cases.retain(|case| (case.status, case.code) == (status, code));
     assert!(!cases.is_empty(), "the table has no row {status} {code}");
     for case in cases {
-        bench.refuses(&case).await;
+        bench.assert_refuses(&case).await;
     }
 }
 
@@ -201,7 +201,12 @@ fn unchanged(case: &Case, before: &MemoryView, after: &MemoryView) {
 
 /// Asserts that the response is the expected refusal, in the documented form and with all standard headers.
 fn check(case: &Case, node: &Node, reply: &Reply) {
-    let Case { status, code, says, .. } = case;
+    let Case {
+        status,
+        code,
+        detail_word: says,
+        ..
+    } = case;
     let (status, code) = (*status, *code);
     let text = String::from_utf8_lossy(&reply.body);
     assert_eq!(reply.status, status, "{case}: {text}");
@@ -238,22 +243,22 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
         (code == "lock_held", code == "lock_held"),
         "{case}"
     );
-    let is_read = case.ask.method == "GET" && case.ask.path().starts_with("/v1/rooms");
+    let is_read = case.request.method == "GET" && case.request.path().starts_with("/v1/rooms");
     if is_read {
         assert_eq!(more("oldest"), code == "position_expired", "{case}: {problem}");
     }
 
-    let is_route = case.ask.path().starts_with("/v1/") || case.ask.path().starts_with("/api/");
-    let level = match case.ask.target.split_once("level=") {
-        _ if !is_route || case.ask.method != "GET" || case.ask.path().ends_with(NOWHERE) => "",
+    let is_route = case.request.path().starts_with("/v1/") || case.request.path().starts_with("/api/");
+    let level = match case.request.target.split_once("level=") {
+        _ if !is_route || case.request.method != "GET" || case.request.path().ends_with(NOWHERE) => "",
         None => "linearizable",
         Some((_, "local")) => "local",
         Some(_) => "",
     };
     // The challenge names an invalid token as the reason, except in a sign-in, where the password may be the reason.
-    let mut sent = case.ask.headers.iter();
+    let mut sent = case.request.headers.iter();
     let has_token = sent.any(|(name, value)| name == "authorization" && value.starts_with("Bearer "));
-    let challenge = match has_token && !case.ask.is_sign_in() {
+    let challenge = match has_token && !case.request.is_sign_in() {
         true => "Bearer error=\"invalid_token\"",
         false => "Bearer",
     };
@@ -283,7 +288,7 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
 /// The base requests must succeed. Otherwise a refusal after adding an error would prove nothing.
 #[tokio::test]
 async fn a_valid_request_is_not_refused() {
-    let world = world().await;
+    let world = fixture().await;
     for route in routes(world).await {
         let node = world.node(ApiConfig::default());
         node.replica.admin.lock().unwrap().verification = Some(quorate_api::replica::Verification {
@@ -292,7 +297,7 @@ async fn a_valid_request_is_not_refused() {
             nodes: Vec::new(),
         });
         // Do not read the body, because a stream never ends.
-        let request = route.sound.to_request(false);
+        let request = route.valid.to_request(false);
         let response: http::Response<Body> = node.router.clone().oneshot(request).await.unwrap();
         assert_eq!(response.status(), route.status, "{} {}", route.method, route.pattern);
     }
@@ -301,16 +306,16 @@ async fn a_valid_request_is_not_refused() {
 /// A `HEAD` request gets the same status and content type as a `GET`, but no body.
 #[tokio::test]
 async fn a_head_is_refused_like_a_get() {
-    let world = world().await;
+    let world = fixture().await;
     let node = world.node(ApiConfig::default());
     let before = node.replica.state();
     for mut case in cases(world).await {
         // `HEAD` ignores ranges, so skip the 416 cases.
-        if case.ask.method != "GET" || case.status == 416 || !matches!(case.fault, Fault::Nothing) {
+        if case.request.method != "GET" || case.status == 416 || !matches!(case.fault, Fault::Nothing) {
             continue;
         }
-        case.ask.method = "HEAD".to_owned();
-        let reply = node.call(case.ask.to_request(false)).await;
+        case.request.method = "HEAD".to_owned();
+        let reply = node.call(case.request.to_request(false)).await;
         assert_eq!((reply.status.as_u16(), reply.body.len()), (case.status, 0), "{case}");
         assert_eq!(reply.header("content-type"), "application/problem+json", "{case}");
         unchanged(&case, &before, &node.replica.state());
@@ -319,14 +324,14 @@ async fn a_head_is_refused_like_a_get() {
 
 #[tokio::test]
 async fn every_cell_of_the_document_is_in_the_table() {
-    let world = world().await;
+    let world = fixture().await;
     let document = contract::document().await;
     let covered: BTreeSet<(String, &str, u16, &str)> = cases(world)
         .await
         .into_iter()
         .filter_map(|case| {
-            let (route, _) = contract::route_of(document, &case.ask.target)?;
-            Some((case.ask.method, route, case.status, case.code))
+            let (route, _) = contract::route_of(document, &case.request.target)?;
+            Some((case.request.method, route, case.status, case.code))
         })
         .collect();
     let mut missing = Vec::new();

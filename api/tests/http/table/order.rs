@@ -1,10 +1,10 @@
 //! Tests that a request with two errors gets the one that comes first in the documented order of checks.
 
 use super::NOWHERE;
-use super::bench::Bench;
-use super::case::{Ask, Case, parse};
+use super::bench::CaseRunner;
+use super::case::{Case, RequestSpec, parse};
 use super::route::{Route, routes};
-use super::world::{USED, world};
+use super::world::{USED_KEY, fixture};
 use crate::contract;
 
 /// The documented order of the checks. Errors that are not listed have no defined order.
@@ -39,7 +39,7 @@ fn rank(status: u16, code: &str) -> Option<usize> {
 struct Flaw {
     status: u16,
     code: &'static str,
-    put: fn(Ask) -> Ask,
+    put: fn(RequestSpec) -> RequestSpec,
 }
 
 const FLAWS: [Flaw; 9] = [
@@ -48,13 +48,13 @@ const FLAWS: [Flaw; 9] = [
         code: "no route",
         put: |ask| {
             let nowhere = format!("{}{NOWHERE}", ask.path());
-            ask.to(nowhere)
+            ask.with_target(nowhere)
         },
     },
     Flaw {
         status: 405,
         code: "method_not_allowed",
-        put: |ask| Ask {
+        put: |ask| RequestSpec {
             method: "FROB".to_owned(),
             ..ask
         },
@@ -62,7 +62,7 @@ const FLAWS: [Flaw; 9] = [
     Flaw {
         status: 415,
         code: "unsupported_media_type",
-        put: |ask| ask.instead("content-type", "text/plain"),
+        put: |ask| ask.replace_header("content-type", "text/plain"),
     },
     Flaw {
         status: 413,
@@ -85,12 +85,12 @@ const FLAWS: [Flaw; 9] = [
     Flaw {
         status: 422,
         code: "idempotency_mismatch",
-        put: |ask| ask.header("idempotency-key", USED),
+        put: |ask| ask.header("idempotency-key", USED_KEY),
     },
     Flaw {
         status: 412,
         code: "precondition_failed",
-        put: |ask| ask.instead("if-match", "\"999\""),
+        put: |ask| ask.replace_header("if-match", "\"999\""),
     },
     Flaw {
         status: 412,
@@ -102,7 +102,7 @@ const FLAWS: [Flaw; 9] = [
 impl Flaw {
     /// Returns whether this flaw applies to the route. A route that never returns the error ignores the flaw.
     fn applies_to(&self, route: &Route) -> bool {
-        ["no route", "method_not_allowed"].contains(&self.code) || route.gives(self.status, self.code)
+        ["no route", "method_not_allowed"].contains(&self.code) || route.may_return(self.status, self.code)
     }
 }
 
@@ -116,21 +116,21 @@ fn first<'a>(one: (u16, &'a str), other: (u16, &'a str)) -> Option<(u16, &'a str
     }
 }
 
-async fn assert_refused(bench: &Bench<'_>, ask: Ask, (status, code): (u16, &'static str)) {
+async fn assert_refused(bench: &CaseRunner<'_>, ask: RequestSpec, (status, code): (u16, &'static str)) {
     let code = if code == "no route" { "not_found" } else { code };
-    bench.refuses(&Case::new(status, code, ask)).await;
+    bench.assert_refuses(&Case::new(status, code, ask)).await;
 }
 
 #[tokio::test]
 async fn order_of_two_general_errors() {
-    let world = world().await;
-    let bench = Bench::new(world);
+    let world = fixture().await;
+    let bench = CaseRunner::new(world);
     for route in routes(world).await {
         let flaws: Vec<_> = FLAWS.iter().filter(|flaw| flaw.applies_to(&route)).collect();
         for (n, one) in flaws.iter().enumerate() {
             for other in &flaws[n + 1..] {
                 if let Some(expected) = first((one.status, one.code), (other.status, other.code)) {
-                    assert_refused(&bench, (other.put)((one.put)(route.sound.clone())), expected).await;
+                    assert_refused(&bench, (other.put)((one.put)(route.valid.clone())), expected).await;
                 }
             }
         }
@@ -139,19 +139,19 @@ async fn order_of_two_general_errors() {
 
 #[tokio::test]
 async fn order_of_a_general_and_a_route_specific_error() {
-    let world = world().await;
-    let bench = Bench::new(world);
+    let world = fixture().await;
+    let bench = CaseRunner::new(world);
     let document = contract::document().await;
     let routes = routes(world).await;
     for row in parse(include_str!("rows.txt"), true, world) {
-        let (pattern, _) = contract::route_of(document, &row.ask.target).unwrap();
-        let is_its = |route: &&Route| route.pattern == pattern && route.method == row.ask.method;
+        let (pattern, _) = contract::route_of(document, &row.request.target).unwrap();
+        let is_its = |route: &&Route| route.pattern == pattern && route.method == row.request.method;
         let route = routes.iter().find(is_its).unwrap();
         // The checks of a whole transaction run before those of its operations.
         let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
         for flaw in FLAWS.iter().filter(|flaw| flaw.applies_to(route) && !is_early(flaw)) {
             if let Some(expected) = first((flaw.status, flaw.code), (row.status, row.code)) {
-                assert_refused(&bench, (flaw.put)(row.ask.clone()), expected).await;
+                assert_refused(&bench, (flaw.put)(row.request.clone()), expected).await;
             }
         }
     }
@@ -159,9 +159,9 @@ async fn order_of_a_general_and_a_route_specific_error() {
 
 #[tokio::test]
 async fn order_of_two_route_specific_errors() {
-    let world = world().await;
-    let bench = Bench::new(world);
+    let world = fixture().await;
+    let bench = CaseRunner::new(world);
     for case in parse(include_str!("order.txt"), true, world) {
-        assert_refused(&bench, case.ask, (case.status, case.code)).await;
+        assert_refused(&bench, case.request, (case.status, case.code)).await;
     }
 }

@@ -3,13 +3,13 @@
 
 use quorate_api::ApiConfig;
 use quorate_state_machine::keys::{Key, at};
-use quorate_state_machine::query::standing;
+use quorate_state_machine::query::progress;
 use quorate_state_machine::{MemoryView, SpaceId};
 
-use super::bench::Bench;
+use super::bench::CaseRunner;
 use super::case::{Case, parse};
 use super::route::{Route, routes};
-use super::world::world;
+use super::world::fixture;
 use super::{check, unchanged};
 use crate::contract;
 
@@ -37,42 +37,42 @@ fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
         before.iter().count() + 2,
         "{case}: a row was deleted"
     );
-    let standing = |state: &MemoryView| standing(state, SpaceId::MAIN).unwrap();
+    let standing = |state: &MemoryView| progress(state, SpaceId::MAIN).unwrap();
     assert_eq!(standing(after), standing(before), "{case}");
 }
 
 #[tokio::test]
 async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
-    let world = world().await;
-    let bench = Bench::new(world);
+    let world = fixture().await;
+    let bench = CaseRunner::new(world);
     let document = contract::document().await;
     let routes = routes(world).await;
     let (mut decided, mut others) = (0, 0);
     for mut case in parse(include_str!("rows.txt"), true, world) {
-        let (pattern, _) = contract::route_of(document, &case.ask.target).unwrap();
-        let is_its = |route: &&Route| route.pattern == pattern && route.method == case.ask.method;
+        let (pattern, _) = contract::route_of(document, &case.request.target).unwrap();
+        let is_its = |route: &&Route| route.pattern == pattern && route.method == case.request.method;
         let route = routes.iter().find(is_its).unwrap();
         if route.is_read() {
             continue;
         }
-        case.ask = case.ask.header("idempotency-key", KEY);
+        case.request = case.request.header("idempotency-key", KEY);
         // Malformed and unauthenticated requests are refused before the key is looked up.
         if !route.takes_keys() || matches!(case.status, 400 | 401 | 413) {
             others += 1;
             for _ in 0..2 {
-                bench.refuses(&case).await;
+                bench.assert_refuses(&case).await;
             }
             continue;
         }
         decided += 1;
         let node = world.node(ApiConfig::default());
         let before = node.replica.state();
-        let reply = node.call(case.ask.to_request(false)).await;
+        let reply = node.call(case.request.to_request(false)).await;
         let once = node.replica.state();
         only_the_record(&before, &once, &case);
         check(&case, &node, &reply);
 
-        let mut again = node.call(case.ask.to_request(false)).await;
+        let mut again = node.call(case.request.to_request(false)).await;
         unchanged(&case, &once, &node.replica.state());
         let replayed = again.headers.remove("idempotency-replayed");
         assert_eq!(replayed.expect("the second response is a replay"), "true", "{case}");

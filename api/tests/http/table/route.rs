@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::case::{Ask, parse};
-use super::world::World;
+use super::case::{RequestSpec, parse};
+use super::world::Fixture;
 use crate::contract;
 use crate::openapi::operations;
 
@@ -15,7 +15,7 @@ pub(super) struct Route {
     pub(super) pattern: &'static str,
     /// The status of the response to the valid request.
     pub(super) status: u16,
-    pub(super) sound: Ask,
+    pub(super) valid: RequestSpec,
     /// The documented errors, as status and code.
     pub(super) errors: BTreeSet<(u16, &'static str)>,
     /// The parameters, as location (`path`, `query` or `header`) and name.
@@ -26,7 +26,7 @@ pub(super) struct Route {
     pub(super) body_optional: bool,
 }
 
-pub(super) async fn routes(world: &World) -> Vec<Route> {
+pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
     let document = contract::document().await;
     let sound = parse(include_str!("sound.txt"), false, world);
     let mut operations = operations(document);
@@ -34,8 +34,8 @@ pub(super) async fn routes(world: &World) -> Vec<Route> {
     operations.retain(|(_, pattern, _)| *pattern != "/in/{token}");
     let routes = operations.into_iter().map(|(method, pattern, operation)| {
         let of_this = |case: &&super::case::Case| {
-            case.ask.method == method
-                && contract::route_of(document, &case.ask.target).is_some_and(|(route, _)| route == pattern)
+            case.request.method == method
+                && contract::route_of(document, &case.request.target).is_some_and(|(route, _)| route == pattern)
         };
         let case = sound
             .iter()
@@ -52,7 +52,7 @@ pub(super) async fn routes(world: &World) -> Vec<Route> {
             method,
             pattern,
             status: case.status,
-            sound: case.ask.clone(),
+            valid: case.request.clone(),
             errors: errors(document, operation),
             parameters: parameters.collect(),
             body: body.map(|body| resolved(document, &body["content"]["application/json"]["schema"])),
@@ -81,13 +81,13 @@ fn errors(document: &'static Value, operation: &'static Value) -> BTreeSet<(u16,
 }
 
 impl Route {
-    pub(super) fn gives(&self, status: u16, code: &'static str) -> bool {
+    pub(super) fn may_return(&self, status: u16, code: &'static str) -> bool {
         self.errors.contains(&(status, code))
     }
 
     /// Returns whether the route needs no authentication, like the health probes.
     pub(super) fn is_probe(&self) -> bool {
-        !self.gives(401, "unauthenticated")
+        !self.may_return(401, "unauthenticated")
     }
 
     pub(super) fn is_read(&self) -> bool {
@@ -100,23 +100,23 @@ impl Route {
     }
 
     /// Returns whether the route is not a `GET` but stores nothing, like typing and presence.
-    pub(super) fn is_passing(&self) -> bool {
+    pub(super) fn is_ephemeral(&self) -> bool {
         !self.is_read() && ["/v1/files/{file}/link", "/v1/presence", "/v1/rooms/{room}/typing"].contains(&self.pattern)
     }
 
     /// Returns whether the route proposes a command to the log, and so supports conditions.
-    pub(super) fn is_logged(&self) -> bool {
-        self.gives(412, "precondition_failed")
+    pub(super) fn is_command(&self) -> bool {
+        self.may_return(412, "precondition_failed")
     }
 
     /// Returns whether the route stores its result under an idempotency key.
     pub(super) fn takes_keys(&self) -> bool {
-        self.gives(422, "idempotency_mismatch")
+        self.may_return(422, "idempotency_mismatch")
     }
 
     /// Returns whether the route is a read that can wait for a minimum position.
     pub(super) fn takes_positions(&self) -> bool {
-        self.is_read() && self.gives(410, "position_expired")
+        self.is_read() && self.may_return(410, "position_expired")
     }
 
     pub(super) fn is_sign_in(&self) -> bool {

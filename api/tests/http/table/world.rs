@@ -13,14 +13,14 @@ use crate::identities;
 use crate::memory::MemoryReplica;
 
 /// An idempotency key that every caller has already used for a different request.
-pub(super) const USED: &str = "used";
+pub(super) const USED_KEY: &str = "used";
 const PASSWORD: &str = "correct horse";
 /// The hash of `PASSWORD`, with the cheapest parameters because every test builds its own fixture.
 const HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$W9UGSyuuALSNXWQv7xv1Xg$DRt+Gkli4ulZqkQYznsCsznnfS4n0zoWKG0kqp7ffSM";
 
-static WORLD: OnceCell<World> = OnceCell::const_new();
+static WORLD: OnceCell<Fixture> = OnceCell::const_new();
 
-pub(super) struct World {
+pub(super) struct Fixture {
     replica: Arc<MemoryReplica>,
     /// The token of ann's session.
     pub(super) session: String,
@@ -28,11 +28,11 @@ pub(super) struct World {
     /// A password reset token for ann.
     pub(super) password_token: String,
     /// The token of an expired session.
-    pub(super) ended: String,
+    pub(super) expired_session: String,
     /// Ann's fencing token for the lock `held`.
-    pub(super) held: u64,
+    pub(super) held_token: u64,
     /// Ann's fencing token for the lock `late`, which has expired.
-    pub(super) late: u64,
+    pub(super) late_token: u64,
     /// The number of a report.
     pub(super) report: u64,
     /// The id of a text file that ann uploaded and nothing refers to.
@@ -42,20 +42,20 @@ pub(super) struct World {
 }
 
 /// Returns the fixture that all tests of a process share. Tests only read or copy it.
-pub(super) async fn world() -> &'static World {
-    WORLD.get_or_init(World::build).await
+pub(super) async fn fixture() -> &'static Fixture {
+    WORLD.get_or_init(Fixture::build).await
 }
 
-impl World {
+impl Fixture {
     /// Returns a node with its own copy of the state.
     pub(super) fn node(&self, mut config: ApiConfig) -> Node {
         config.accounts.issuers = vec![identities::issuer()];
-        Node::over(self.replica.twin(), config)
+        Node::with_replica(self.replica.fork(), config)
     }
 
     async fn build() -> Self {
         let node = Node::new();
-        node.replica.apply_at_once([Command::CreateUser(CreateUser {
+        node.replica.apply_as_root([Command::CreateUser(CreateUser {
             user: "ann".to_owned(),
             display_name: None,
             email: None,
@@ -74,7 +74,7 @@ impl World {
             node.post("/v1/users", body).await.expect(201);
         }
         let role = json!({"role": "admin"});
-        done(&node, "", "PATCH", "/v1/users/chief", role).await;
+        send_ok(&node, "", "PATCH", "/v1/users/chief", role).await;
         // `hall` and `full` are public. `den` is ann's group with bob as a member, and `pair` is their direct room. Eve
         // is not a member of any room.
         for (who, body) in [
@@ -83,7 +83,7 @@ impl World {
             ("ann", json!({"room": "den", "kind": "group", "members": ["bob"]})),
             ("ann", json!({"room": "pair", "kind": "direct", "members": ["bob"]})),
         ] {
-            done(&node, who, "POST", "/v1/rooms", body).await;
+            send_ok(&node, who, "POST", "/v1/rooms", body).await;
         }
         // `hall` gets three messages: one that is edited below, one that is redacted, and one from bob.
         for (who, room, body) in [
@@ -93,46 +93,46 @@ impl World {
             ("ann", "den", json!({"text": "hello"})),
             ("bob", "den", json!({"text": "in a thread", "thread": 1})),
         ] {
-            done(&node, who, "POST", &format!("/v1/rooms/{room}/messages"), body).await;
+            send_ok(&node, who, "POST", &format!("/v1/rooms/{room}/messages"), body).await;
         }
         let edit = json!({"text": "hello, all"});
-        done(&node, "ann", "PATCH", "/v1/rooms/hall/messages/1", edit).await;
-        done(&node, "ann", "DELETE", "/v1/rooms/hall/messages/2", Value::Null).await;
+        send_ok(&node, "ann", "PATCH", "/v1/rooms/hall/messages/1", edit).await;
+        send_ok(&node, "ann", "DELETE", "/v1/rooms/hall/messages/2", Value::Null).await;
 
         // Mallory is banned from `hall` and `den`, the user `full` is invited to `den`, and bob has blocked eve.
         for room in ["hall", "den"] {
             let ban = format!("/v1/rooms/{room}/bans/mallory");
-            done(&node, "", "PUT", &ban, Value::Null).await;
+            send_ok(&node, "", "PUT", &ban, Value::Null).await;
         }
-        done(&node, "ann", "PUT", "/v1/rooms/den/invitations/full", Value::Null).await;
-        done(&node, "bob", "PUT", "/v1/me/blocked/eve", Value::Null).await;
+        send_ok(&node, "ann", "PUT", "/v1/rooms/den/invitations/full", Value::Null).await;
+        send_ok(&node, "bob", "PUT", "/v1/me/blocked/eve", Value::Null).await;
         let reason = json!({"reason": "rude"});
-        done(&node, "ann", "POST", "/v1/rooms/hall/messages/3/reports", reason).await;
-        let reports = done(&node, "", "GET", "/v1/reports", Value::Null).await;
+        send_ok(&node, "ann", "POST", "/v1/rooms/hall/messages/3/reports", reason).await;
+        let reports = send_ok(&node, "", "GET", "/v1/reports", Value::Null).await;
         let report = reports["reports"][0]["report"].as_u64().unwrap();
 
-        let file = done(&node, "ann", "POST", "/v1/files", json!("tea")).await;
+        let file = send_ok(&node, "ann", "POST", "/v1/files", json!("tea")).await;
         let held = acquire(&node, "held", 3_600_000).await;
         let late = acquire(&node, "late", 100).await;
         let free = acquire(&node, "free", 1000).await;
         let release = format!("/v1/locks/free?token={free}");
-        done(&node, "ann", "DELETE", &release, Value::Null).await;
+        send_ok(&node, "ann", "DELETE", &release, Value::Null).await;
 
         let delivery = set_up_bus(&node).await;
 
         let theme = json!({"value": {"dark": true}});
-        done(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
+        send_ok(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
         // Fill the quota of the user `full`: 16 values of 64 KiB, including the quotation marks.
         let value = json!({"value": "x".repeat((64 << 10) - 2)});
         for key in 0..16 {
-            done(&node, "full", "PUT", &format!("/v1/me/data/{key}"), value.clone()).await;
+            send_ok(&node, "full", "PUT", &format!("/v1/me/data/{key}"), value.clone()).await;
         }
 
         // These nodes send no notifications.
         let hook = json!({"url": "https://hook.invalid/a"});
-        done(&node, "ann", "PUT", "/v1/me/devices/phone/push", hook.clone()).await;
+        send_ok(&node, "ann", "PUT", "/v1/me/devices/phone/push", hook.clone()).await;
         for device in 0..20 {
-            done(
+            send_ok(
                 &node,
                 "full",
                 "PUT",
@@ -141,13 +141,13 @@ impl World {
             )
             .await;
         }
-        done(&node, "ann", "GET", "/v1/push/key", Value::Null).await;
+        send_ok(&node, "ann", "GET", "/v1/push/key", Value::Null).await;
 
         for user in ["ann", "chief"] {
             let identity = json!({"issuer": identities::ISSUER, "subject": user});
-            done(&node, "", "POST", &format!("/v1/users/{user}/identities"), identity).await;
+            send_ok(&node, "", "POST", &format!("/v1/users/{user}/identities"), identity).await;
         }
-        let reset = done(&node, "", "POST", "/v1/users/ann/password-reset", Value::Null).await;
+        let reset = send_ok(&node, "", "POST", "/v1/users/ann/password-reset", Value::Null).await;
         let password_token = reset["token"].as_str().unwrap().to_owned();
         let (session, session_number) = sign_in(&node).await;
         let accounts = Accounts {
@@ -158,13 +158,13 @@ impl World {
             accounts,
             ..ApiConfig::default()
         };
-        let (ended, _) = sign_in(&Node::over(node.replica.clone(), config)).await;
+        let (ended, _) = sign_in(&Node::with_replica(node.replica.clone(), config)).await;
         node.replica.advance(1000);
 
         for who in ["", "ann", "bob", "eve", "full", "chief", "mallory", "bot"] {
-            let mut headers = vec![("idempotency-key", USED)];
+            let mut headers = vec![("idempotency-key", USED_KEY)];
             headers.extend((!who.is_empty()).then_some(("x-quorate-user", who)));
-            let asked = node.ask("DELETE", "/v1/users/nobody-else", &headers).await;
+            let asked = node.send_empty("DELETE", "/v1/users/nobody-else", &headers).await;
             asked.problem(404, "not_found");
         }
         Self {
@@ -172,9 +172,9 @@ impl World {
             session,
             session_number,
             password_token,
-            ended,
-            held,
-            late,
+            expired_session: ended,
+            held_token: held,
+            late_token: late,
             report,
             delivery,
             file: file["id"].as_str().unwrap().to_owned(),
@@ -185,7 +185,7 @@ impl World {
 /// Sets up the bus, with `bot` as a service that is banned from the room `full`. Returns the id of a pending hook
 /// delivery, which these nodes never send.
 async fn set_up_bus(node: &Node) -> String {
-    done(node, "", "PATCH", "/v1/users/bot", json!({"role": "service"})).await;
+    send_ok(node, "", "PATCH", "/v1/users/bot", json!({"role": "service"})).await;
     let instance = json!({"address": "a.invalid:80", "ttl_ms": 3_600_000});
     for (who, path, body) in [
         ("", "/v1/consumers/mailer", json!({})),
@@ -199,20 +199,20 @@ async fn set_up_bus(node: &Node) -> String {
         ("bot", "/v1/services/orders/a", instance),
         ("bot", "/v1/records/stock/tea", json!({"value": 12})),
     ] {
-        done(node, who, "PUT", path, body).await;
+        send_ok(node, who, "PUT", path, body).await;
     }
-    done(node, "ann", "POST", "/v1/rooms/den/incoming", json!({"name": "builds"})).await;
-    node.replica.apply_at_once([Command::TakeDeliveries(TakeDeliveries {
+    send_ok(node, "ann", "POST", "/v1/rooms/den/incoming", json!({"name": "builds"})).await;
+    node.replica.apply_as_root([Command::TakeDeliveries(TakeDeliveries {
         queue: Queue::hook("crm"),
         max: 1,
         taker: 1,
         runner: Some(Runner { term: 1, run: 1 }),
     })]);
-    let pending = done(node, "", "GET", "/v1/hooks/crm/deliveries", Value::Null).await;
+    let pending = send_ok(node, "", "GET", "/v1/hooks/crm/deliveries", Value::Null).await;
     pending["deliveries"][0]["id"].as_str().unwrap().to_owned()
 }
 
-pub(super) async fn done(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {
+pub(super) async fn send_ok(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {
     let who: Vec<_> = (!who.is_empty())
         .then_some(("x-quorate-user", who))
         .into_iter()
@@ -233,14 +233,14 @@ pub(super) async fn done(node: &Node, who: &str, method: &str, path: &str, body:
 
 async fn acquire(node: &Node, lock: &str, ttl_ms: u64) -> u64 {
     let body = json!({"owner": "ann's laptop", "ttl_ms": ttl_ms});
-    let granted = done(node, "ann", "PUT", &format!("/v1/locks/{lock}"), body).await;
+    let granted = send_ok(node, "ann", "PUT", &format!("/v1/locks/{lock}"), body).await;
     granted["token"].as_u64().unwrap()
 }
 
 /// Signs in as ann. Returns the token and the session's number.
 async fn sign_in(node: &Node) -> (String, u64) {
     let body = json!({"user": "ann", "password": PASSWORD});
-    let session = done(node, "", "POST", "/v1/sessions", body).await;
+    let session = send_ok(node, "", "POST", "/v1/sessions", body).await;
     let token = session["token"].as_str().unwrap().to_owned();
     (token, session["session"].as_u64().unwrap())
 }

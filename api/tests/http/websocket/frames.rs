@@ -7,12 +7,12 @@ use tokio_tungstenite::tungstenite::Message;
 
 use super::{Socket, close, problem};
 use crate::contract;
-use crate::sockets::Served;
+use crate::sockets::TestServer;
 
 #[tokio::test]
 async fn a_malformed_frame_is_refused_and_the_socket_stays_open() {
-    let node = Served::start(|_| ()).await;
-    node.room().await;
+    let node = TestServer::start(|_| ()).await;
+    node.create_hall().await;
     let mut socket = Socket::open(&node, &[]).await;
     let writes = node.replica.writes.lock().unwrap().len();
     for (text, id) in [
@@ -27,19 +27,21 @@ async fn a_malformed_frame_is_refused_and_the_socket_stays_open() {
         (r#"{"id":"x","type":"subscribe","room":"hall"}"#, "x"),
         (r#"{"id":"x","type":"send","room":"hall","text":"a","nonsense":1}"#, "x"),
     ] {
-        socket.put(Message::text(text)).await;
-        let answer = socket.hear().await;
+        socket.send_raw(Message::text(text)).await;
+        let answer = socket.recv().await;
         let problem = problem(&answer, id, "bad_request");
         assert_eq!(problem["outcome"], "not_applied", "{text}");
         // The OpenAPI document must reject the frame too, except that it does not forbid unknown fields.
         if let Ok(frame) = serde_json::from_str::<Value>(text)
             && frame.get("nonsense").is_none()
         {
-            assert!(!contract::may_be_said(&frame).await, "{text}");
+            assert!(!contract::is_valid_client_frame(&frame).await, "{text}");
         }
     }
-    socket.put(Message::binary(&br#"{"id":"x","type":"ping"}"#[..])).await;
-    let answer = socket.hear().await;
+    socket
+        .send_raw(Message::binary(&br#"{"id":"x","type":"ping"}"#[..]))
+        .await;
+    let answer = socket.recv().await;
     assert!(
         problem(&answer, "", "bad_request")["detail"]
             .as_str()
@@ -51,7 +53,7 @@ async fn a_malformed_frame_is_refused_and_the_socket_stays_open() {
         writes,
         "an invalid frame reached the replica"
     );
-    socket.is_alive().await;
+    socket.assert_alive().await;
     node.until_metric(r#"requests_total{method="other",route="/v1/ws",status="400"} 11"#)
         .await;
 }
@@ -67,14 +69,14 @@ async fn the_openapi_document_allows_valid_client_frames() {
             "attributes": {}, "idempotency_key": "k", "if_lock": "l;token=1", "if_match": 3, "timeout_ms": 1000}),
         json!({"id": "1", "type": "send_batch", "room": "hall", "messages": [{"text": "a"}]}),
     ] {
-        assert!(contract::may_be_said(&frame).await, "{frame}");
+        assert!(contract::is_valid_client_frame(&frame).await, "{frame}");
     }
 }
 
 #[tokio::test]
 async fn an_oversized_frame_closes_the_socket_after_pending_sends_are_answered() {
-    let node = Served::start(|limits| limits.body_bytes_max = 1000).await;
-    node.room().await;
+    let node = TestServer::start(|limits| limits.body_bytes_max = 1000).await;
+    node.create_hall().await;
     let mut socket = Socket::open(&node, &[]).await;
     assert_eq!(socket.hello["frame_bytes_max"], 1000);
     node.replica.hold(true);
@@ -82,7 +84,7 @@ async fn an_oversized_frame_closes_the_socket_after_pending_sends_are_answered()
     socket.send("2", &"x".repeat(2000)).await;
     node.until_metric(r#"refused_total{bound="writes"} 0"#).await;
     node.replica.hold(false);
-    assert_eq!(socket.hear().await["id"], "1");
+    assert_eq!(socket.recv().await["id"], "1");
     assert_eq!(socket.closed().await, close(1009, "too_large"));
     node.until_metric(r#"connections_cut_total{reason="frame_too_large"} 1"#)
         .await;
@@ -90,8 +92,8 @@ async fn an_oversized_frame_closes_the_socket_after_pending_sends_are_answered()
 
 #[tokio::test]
 async fn fragments_are_joined_and_limited_as_one_frame() {
-    let node = Served::start(|limits| limits.body_bytes_max = 1000).await;
-    node.room().await;
+    let node = TestServer::start(|limits| limits.body_bytes_max = 1000).await;
+    node.create_hall().await;
     // Builds one fragment of a text message, masked with zeros. Only the last fragment has FIN set.
     let part = |first: bool, last: bool, text: &str| {
         let opcode = u8::from(first) | if last { 0x80 } else { 0 };
@@ -124,7 +126,7 @@ async fn fragments_are_joined_and_limited_as_one_frame() {
 
 #[tokio::test]
 async fn a_protocol_violation_closes_the_socket() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     for (bytes, code) in [
         // In order: no mask, a reserved bit, a continuation without a start, an unknown opcode, and truncated UTF-8.
         (&[0x81, 0x00][..], 1002),
@@ -139,13 +141,13 @@ async fn a_protocol_violation_closes_the_socket() {
     }
     node.until_metric(r#"connections_cut_total{reason="broken_frame"} 5"#)
         .await;
-    node.is_alive().await;
+    node.assert_alive().await;
 }
 
 #[tokio::test]
 async fn a_close_by_the_client_does_not_wait_for_pending_sends() {
-    let node = Served::start(|_| ()).await;
-    node.room().await;
+    let node = TestServer::start(|_| ()).await;
+    node.create_hall().await;
     let mut socket = Socket::open(&node, &[]).await;
     node.replica.hold(true);
     socket.send("1", "a").await;

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 use super::{Socket, problem};
 use crate::caller::Node;
-use crate::sockets::Served;
+use crate::sockets::TestServer;
 
 /// Starts a server with two users and two rooms. Also returns an in-process HTTP node over the same state.
-async fn furnished() -> (Served, Node) {
-    let served = Served::start(|_| ()).await;
-    let node = Node::over(served.replica.clone(), quorate_api::ApiConfig::default());
+async fn furnished() -> (TestServer, Node) {
+    let served = TestServer::start(|_| ()).await;
+    let node = Node::with_replica(served.replica.clone(), quorate_api::ApiConfig::default());
     for user in ["ann", "bob"] {
         node.post("/v1/users", json!({ "user": user })).await.expect(201);
     }
@@ -40,7 +40,7 @@ async fn a_send_is_answered_as_over_http() {
         .expect(201);
     let frame = json!({"id": "1", "type": "send", "room": "den", "text": "你好\u{0}", "kind": "notice",
         "reply_to": 1, "client_id": "c", "attributes": {"a": [1]}});
-    let mut answer = socket.ask(frame).await;
+    let mut answer = socket.request(frame).await;
     let mut expected = over_http.json();
     for (field, value) in [("id", json!("1")), ("type", json!("sent")), ("seq", json!(2))] {
         expected[field] = value;
@@ -68,7 +68,7 @@ async fn a_batch_is_answered_as_over_http() {
     let mut socket = Socket::open(&served, &[]).await;
     let messages = json!([{"text": "a", "sender": "ann", "sent_at": "2020-01-01T00:00:00Z"}, {"text": "b"}]);
     let frame = json!({"id": "1", "type": "send_batch", "room": "hall", "messages": messages});
-    let answer = socket.ask(frame).await;
+    let answer = socket.request(frame).await;
     assert_eq!(answer["type"], "sent_batch");
     assert_eq!(
         (&answer["first_seq"], &answer["last_seq"], &answer["seqs"]),
@@ -90,11 +90,11 @@ async fn many_in_flight_are_answered_by_their_ids_as_they_are_done() {
         socket.send(&format!("m{n}"), &format!("text {n}")).await;
     }
     // A later ping is answered while the sends are still pending.
-    socket.is_alive().await;
+    socket.assert_alive().await;
     served.replica.hold(false);
     let mut seqs = BTreeMap::new();
     for _ in 0..100 {
-        let answer = socket.hear().await;
+        let answer = socket.recv().await;
         assert_eq!(answer["type"], "sent", "{answer}");
         let id = answer["id"].as_str().unwrap().to_owned();
         assert!(seqs.insert(id, answer["seq"].as_u64().unwrap()).is_none(), "{answer}");
@@ -111,12 +111,12 @@ async fn a_client_id_makes_a_send_safe_to_repeat_over_either_transport() {
     let mut socket = Socket::open(&served, &[("x-quorate-user", "ann")]).await;
     let frame =
         |id: &str, text: &str| json!({"id": id, "type": "send", "room": "hall", "text": text, "client_id": "c"});
-    let first = socket.ask(frame("1", "a")).await;
+    let first = socket.request(frame("1", "a")).await;
     assert!(first.get("replayed").is_none(), "{first}");
-    let again = socket.ask(frame("2", "a")).await;
+    let again = socket.request(frame("2", "a")).await;
     assert_eq!((&again["seq"], &again["rev"]), (&first["seq"], &first["rev"]));
     assert_eq!(again["replayed"], true);
-    let refused = socket.ask(frame("3", "b")).await;
+    let refused = socket.request(frame("3", "b")).await;
     problem(&refused, "3", "invalid");
     let over_http = node
         .send(
@@ -147,14 +147,14 @@ async fn a_key_applies_to_both_transports_and_remembers_refusals() {
         .expect(201);
     let frame =
         json!({"kind": "notice", "text": "a", "id": "1", "room": "hall", "type": "send", "idempotency_key": "k-1"});
-    let again = socket.ask(frame).await;
+    let again = socket.request(frame).await;
     assert_eq!(
         (&again["seq"], &again["replayed"]),
         (&first.json()["seq"], &json!(true))
     );
 
     let refused = json!({"id": "2", "type": "send", "room": "den", "text": "a", "idempotency_key": "k-2"});
-    let first = socket.ask(refused.clone()).await;
+    let first = socket.request(refused.clone()).await;
     problem(&first, "2", "not_a_member");
     assert!(
         first.get("replayed").is_none() && first["position"].is_string(),
@@ -163,7 +163,7 @@ async fn a_key_applies_to_both_transports_and_remembers_refusals() {
     node.send("PUT", "/v1/rooms/den/members/bob", &[], "{}")
         .await
         .expect(201);
-    let again = socket.ask(refused).await;
+    let again = socket.request(refused).await;
     problem(&again, "2", "not_a_member");
     assert_eq!(again["replayed"], true);
     let over_http = [("x-quorate-user", "bob"), ("idempotency-key", "k-2")];
@@ -173,7 +173,7 @@ async fn a_key_applies_to_both_transports_and_remembers_refusals() {
     assert_eq!(reply.header("idempotency-replayed"), "true");
     reply.problem(403, "not_a_member");
     let other = json!({"id": "3", "type": "send", "room": "den", "text": "b", "idempotency_key": "k-2"});
-    problem(&socket.ask(other).await, "3", "idempotency_mismatch");
+    problem(&socket.request(other).await, "3", "idempotency_mismatch");
 }
 
 /// Returns the problem without the fields that differ between HTTP and WebSocket.
@@ -248,7 +248,7 @@ async fn refusals_are_the_same_as_over_http() {
             frame[name.replace('-', "_")] = field;
         }
         let mut socket = Socket::open(&served, &[("x-quorate-user", user), ("x-request-id", "r")]).await;
-        let answer = socket.ask(frame).await;
+        let answer = socket.request(frame).await;
         assert_eq!(comparable(&answer["problem"]), comparable(&reply.json()), "{n}");
         assert_eq!(answer["problem"]["request_id"], "r/x");
         assert!(served.replica.state() == before, "{n} has changed something");
@@ -271,7 +271,7 @@ async fn cluster_errors_report_their_outcome_and_the_socket_stays_open() {
         let reply = node.post("/v1/rooms/hall/messages", json!({"text": "a"})).await;
         served.replica.fail_next_write(error.clone());
         let answer = socket
-            .ask(json!({"id": "1", "type": "send", "room": "hall", "text": "a"}))
+            .request(json!({"id": "1", "type": "send", "room": "hall", "text": "a"}))
             .await;
         assert_eq!(comparable(&answer["problem"]), comparable(&reply.json()), "{error}");
         let unknown = matches!(error, ReplicaError::CommitUnknown(_));
@@ -291,7 +291,7 @@ async fn cluster_errors_report_their_outcome_and_the_socket_stays_open() {
             .iter()
             .all(|(_, options)| !options.redirect)
     );
-    socket.is_alive().await;
+    socket.assert_alive().await;
 }
 
 #[tokio::test]
@@ -300,13 +300,13 @@ async fn each_send_has_its_own_time_out() {
     let mut socket = Socket::open(&served, &[]).await;
     served.replica.hold(true);
     socket
-        .say(json!({"id": "slow", "type": "send", "room": "hall", "text": "a", "timeout_ms": 60_000}))
+        .send_frame(json!({"id": "slow", "type": "send", "room": "hall", "text": "a", "timeout_ms": 60_000}))
         .await;
     let quick = json!({"id": "quick", "type": "send", "room": "hall", "text": "b", "timeout_ms": 1});
-    let answer = socket.ask(quick).await;
+    let answer = socket.request(quick).await;
     assert_eq!(problem(&answer, "quick", "commit_unknown")["outcome"], "unknown");
     served.replica.hold(false);
-    assert_eq!(socket.hear().await["id"], "slow");
+    assert_eq!(socket.recv().await["id"], "slow");
 }
 
 /// The test replica panics on a request whose id ends in `panic`. Other requests on the socket are not affected.
@@ -315,8 +315,8 @@ async fn a_panic_fails_only_one_request() {
     let (served, _) = furnished().await;
     let mut socket = Socket::open(&served, &[]).await;
     socket.send("panic", "a").await;
-    let answer = socket.hear().await;
+    let answer = socket.recv().await;
     assert_eq!(problem(&answer, "panic", "internal")["outcome"], "unknown");
     socket.send("next", "a").await;
-    assert_eq!(socket.hear().await["type"], "sent");
+    assert_eq!(socket.recv().await["type"], "sent");
 }

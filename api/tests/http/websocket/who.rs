@@ -4,24 +4,24 @@ use quorate_api::{Accounts, ApiConfig, RootToken};
 use serde_json::{Value, json};
 
 use super::{Socket, close};
-use crate::sockets::Served;
+use crate::sockets::TestServer;
 
 const ROOT_TOKEN: &str = "root-0123456789-0123456789-0123456789";
 
-async fn served(enforced: bool) -> Served {
+async fn served(enforced: bool) -> TestServer {
     let accounts = Accounts {
         enforced,
         root_token: Some(RootToken::new(ROOT_TOKEN).unwrap()),
         ..Accounts::default()
     };
-    let node = Served::start_with(ApiConfig {
+    let node = TestServer::start_with(ApiConfig {
         accounts,
         ..ApiConfig::default()
     })
     .await;
     let root = Socket::open(&node, &[("authorization", &format!("Bearer {ROOT_TOKEN}"))]).await;
     drop(root);
-    let open = crate::caller::Node::over(node.replica.clone(), ApiConfig::default());
+    let open = crate::caller::Node::with_replica(node.replica.clone(), ApiConfig::default());
     open.post("/v1/users", json!({"user": "ann", "password": "correct horse"}))
         .await
         .expect(201);
@@ -31,7 +31,7 @@ async fn served(enforced: bool) -> Served {
     node
 }
 
-async fn sign_in(node: &Served) -> String {
+async fn sign_in(node: &TestServer) -> String {
     let answer = node
         .request("POST", "/v1/sessions", r#"{"user":"ann","password":"correct horse"}"#)
         .await;
@@ -40,7 +40,7 @@ async fn sign_in(node: &Served) -> String {
     body["token"].as_str().unwrap().to_owned()
 }
 
-async fn refused(node: &Served, headers: &[(&str, &str)]) -> (u16, String) {
+async fn refused(node: &TestServer, headers: &[(&str, &str)]) -> (u16, String) {
     let opened = Socket::try_open(node.addr, headers).await;
     opened.map(|_| panic!("opened")).unwrap_err()
 }
@@ -60,7 +60,7 @@ async fn a_token_comes_in_a_header_or_as_a_subprotocol() {
         ] {
             let mut socket = Socket::open(&node, headers).await;
             socket.send("1", "hi").await;
-            assert_eq!(socket.hear().await["sender"], "ann", "{headers:?}");
+            assert_eq!(socket.recv().await["sender"], "ann", "{headers:?}");
         }
         let unauthenticated = (401, "unauthenticated".to_owned());
         let bad = (400, "bad_request".to_owned());
@@ -92,7 +92,7 @@ async fn a_token_comes_in_a_header_or_as_a_subprotocol() {
 
 #[tokio::test]
 async fn a_request_without_a_handshake_is_refused() {
-    let node = Served::start(|_| ()).await;
+    let node = TestServer::start(|_| ()).await;
     let answer = node.request("GET", "/v1/ws", "").await;
     assert!(
         answer.starts_with("HTTP/1.1 400 ") && answer.contains("WebSocket"),
@@ -129,7 +129,7 @@ async fn signing_out_closes_the_socket_after_pending_sends_are_answered() {
         .unwrap();
     let closed = socket.expect_sent_then_close(&node).await;
     assert_eq!(closed, close(4401, "unauthenticated"));
-    root.is_alive().await;
+    root.assert_alive().await;
     assert_eq!(
         refused(&node, &[("authorization", &bearer)]).await,
         (401, "unauthenticated".to_owned())
@@ -138,9 +138,9 @@ async fn signing_out_closes_the_socket_after_pending_sends_are_answered() {
 
 impl Socket {
     /// Releases the held outcomes, expects the response to the pending send, and returns the close code and reason.
-    async fn expect_sent_then_close(&mut self, node: &Served) -> Option<(u16, String)> {
+    async fn expect_sent_then_close(&mut self, node: &TestServer) -> Option<(u16, String)> {
         node.replica.hold_outcomes(false);
-        let answer = self.hear().await;
+        let answer = self.recv().await;
         assert_eq!(
             (&answer["id"], &answer["type"]),
             (&json!("1"), &json!("sent")),

@@ -28,7 +28,7 @@ const SET_BY_SERVER: [HeaderName; 4] = [
 
 /// The responses in the form in which a file passes them to the handler's process.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Answers {
+pub(crate) struct RecordedResponses {
     tag: String,
     rooms: usize,
     sent_headers: Vec<(String, String)>,
@@ -39,14 +39,14 @@ pub(crate) struct Answers {
 }
 
 /// The responses in the form in which the handler serves them.
-pub(super) struct Ready {
+pub(super) struct ResponseTable {
     pub(super) sent_headers: HeaderMap,
     pub(super) message_headers: HeaderMap,
     pub(super) page_headers: HeaderMap,
     bodies: HashMap<String, Bytes>,
 }
 
-impl Answers {
+impl RecordedResponses {
     /// Fetches every message and page that the generator will request from the leader. Also sends one message, to
     /// record the headers of that response.
     pub(crate) async fn fetch(quorate: &Quorate) -> Result<Self> {
@@ -54,7 +54,7 @@ impl Answers {
         let url = |path: &str| format!("{}{path}", quorate.leader());
         let get = async |path: String| {
             let answer = asked.get(url(&path)).send().await?.error_for_status()?;
-            let headers = kept(answer.headers());
+            let headers = copied_headers(answer.headers());
             anyhow::Ok((path, headers, answer.text().await?))
         };
         let stage = quorate.stage();
@@ -83,7 +83,7 @@ impl Answers {
         Ok(Self {
             tag: stage.tag().to_owned(),
             rooms: stage.rooms(),
-            sent_headers: kept(sent.headers()),
+            sent_headers: copied_headers(sent.headers()),
             message_headers: get(one).await?.1,
             page_headers: get(page).await?.1,
             bodies: found.into_iter().collect(),
@@ -110,9 +110,9 @@ impl Answers {
         serde_json::from_reader(BufReader::new(opened)).with_context(|| format!("{} has a bad format", file.display()))
     }
 
-    pub(super) fn ready(self) -> Result<Ready> {
+    pub(super) fn into_table(self) -> Result<ResponseTable> {
         ensure!(!self.bodies.is_empty(), "the file contains no responses");
-        Ok(Ready {
+        Ok(ResponseTable {
             sent_headers: headers(&self.sent_headers)?,
             message_headers: headers(&self.message_headers)?,
             page_headers: headers(&self.page_headers)?,
@@ -125,13 +125,13 @@ impl Answers {
     }
 }
 
-impl Ready {
+impl ResponseTable {
     pub(super) fn body(&self, uri: &Uri) -> Option<Bytes> {
         self.bodies.get(uri.path_and_query()?.as_str()).cloned()
     }
 }
 
-fn kept(headers: &HeaderMap) -> Vec<(String, String)> {
+fn copied_headers(headers: &HeaderMap) -> Vec<(String, String)> {
     let kept = headers.iter().filter(|(name, _)| !SET_BY_SERVER.contains(name));
     kept.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
         .collect()

@@ -14,15 +14,15 @@ use tokio::sync::{mpsc, oneshot};
 const QUEUE: usize = 4096;
 
 pub(super) struct Journal {
-    orders: mpsc::Sender<Append>,
-    written: Arc<Synced>,
+    appends: mpsc::Sender<Append>,
+    synced: Arc<Synced>,
 }
 
 #[derive(Debug)]
 struct Append {
     room: String,
     text: String,
-    placed: oneshot::Sender<u64>,
+    reply: oneshot::Sender<u64>,
 }
 
 /// The synced messages and their index, for reading.
@@ -49,22 +49,29 @@ impl Journal {
         std::thread::Builder::new()
             .name("journal".into())
             .spawn(move || write(&writer, taken))?;
-        Ok(Self { orders, written })
+        Ok(Self {
+            appends: orders,
+            synced: written,
+        })
     }
 
     /// Appends a message, and returns its seq once it is synced.
     pub(super) async fn append(&self, room: String, text: String) -> u64 {
         let (placed, seq) = oneshot::channel();
-        let order = Append { room, text, placed };
+        let order = Append {
+            room,
+            text,
+            reply: placed,
+        };
         // The writer thread runs until the process exits.
-        self.orders.send(order).await.expect("the writer is running");
+        self.appends.send(order).await.expect("the writer is running");
         seq.await.expect("the writer answers each order")
     }
 
     pub(super) fn read(&self, room: &str, seq: u64) -> Result<Option<String>> {
         let place = {
-            let rooms = self.written.rooms.lock().expect("no holder of this lock panics");
-            let index = seq.checked_sub(self.written.first_seq);
+            let rooms = self.synced.rooms.lock().expect("no holder of this lock panics");
+            let index = seq.checked_sub(self.synced.first_seq);
             let texts = rooms.get(room);
             texts.and_then(|texts| texts.get(usize::try_from(index?).ok()?).copied())
         };
@@ -72,7 +79,7 @@ impl Journal {
             return Ok(None);
         };
         let mut text = vec![0; length];
-        self.written.file.read_exact_at(&mut text, offset)?;
+        self.synced.file.read_exact_at(&mut text, offset)?;
         Ok(Some(String::from_utf8(text)?))
     }
 }
@@ -106,7 +113,13 @@ fn write(written: &Synced, mut orders: mpsc::Receiver<Append>) {
         end += bytes.len() as u64;
         bytes.clear();
         let mut rooms = written.rooms.lock().expect("no holder of this lock panics");
-        for (Append { room, placed, .. }, place) in batch.drain(..).zip(places) {
+        for (
+            Append {
+                room, reply: placed, ..
+            },
+            place,
+        ) in batch.drain(..).zip(places)
+        {
             let texts = rooms.entry(room).or_default();
             texts.push(place);
             // The sender may have stopped waiting.

@@ -18,8 +18,8 @@ use axum::serve::ListenerExt;
 use quorate_client::wire::{Message, NewMessage, Sent};
 use tokio::net::TcpListener;
 
-pub(crate) use self::answers::Answers;
-use self::answers::Ready;
+pub(crate) use self::answers::RecordedResponses;
+use self::answers::ResponseTable;
 use self::journal::Journal;
 use crate::flags;
 use crate::systems::FIRST_SEQ;
@@ -28,14 +28,14 @@ use crate::systems::FIRST_SEQ;
 const TIME: &str = "2026-01-01T00:00:00.000Z";
 
 struct Handler {
-    answers: Ready,
+    answers: ResponseTable,
     journal: Journal,
 }
 
 /// Serves until the process is killed.
 pub(crate) fn serve(flags: &flags::Bare) -> Result<()> {
     let handler = Handler {
-        answers: Answers::load(&flags.answers)?.ready()?,
+        answers: RecordedResponses::load(&flags.answers)?.into_table()?,
         journal: Journal::open(&flags.journal, FIRST_SEQ)?,
     };
     // One worker thread per core, as in `quorate`.

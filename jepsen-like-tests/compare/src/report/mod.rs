@@ -11,9 +11,9 @@ use serde::Serialize;
 use self::document::Document;
 use crate::figures::{Figures, Medians, Sample};
 use crate::machine::Machine;
-use crate::subject::Subject;
+use crate::subject::SystemKind;
 use crate::targets::{Target, targets};
-use crate::work::Work;
+use crate::work::Workload;
 
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Settings {
@@ -42,7 +42,7 @@ pub(crate) struct Report<'a> {
 
 #[derive(Debug, Serialize)]
 struct SystemRow<'a> {
-    system: Subject,
+    system: SystemKind,
     version: &'a str,
     promise: &'static str,
     settings: &'static str,
@@ -50,8 +50,8 @@ struct SystemRow<'a> {
 
 #[derive(Debug, Serialize)]
 struct Cell<'a> {
-    work: Work,
-    system: Subject,
+    work: Workload,
+    system: SystemKind,
     medians: Medians,
     /// Quorate's rate divided by this system's rate.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -64,7 +64,7 @@ impl<'a> Report<'a> {
         machine: &'a Machine,
         load_after: String,
         commit: Option<String>,
-        versions: &'a BTreeMap<Subject, String>,
+        versions: &'a BTreeMap<SystemKind, String>,
         left_out: &'a [String],
         settings: Settings,
         figures: &'a Figures,
@@ -72,14 +72,14 @@ impl<'a> Report<'a> {
         let systems = versions.iter().map(|(system, version)| SystemRow {
             system: *system,
             version,
-            promise: system.promise(),
+            promise: system.guarantee(),
             settings: system.settings(),
         });
         let cells = figures.cells().filter_map(|(work, system, rounds)| {
-            let medians = figures.of(system, work)?;
+            let medians = figures.medians(system, work)?;
             let quorate = figures
-                .of(Subject::Quorate, work)
-                .filter(|_| system != Subject::Quorate);
+                .medians(SystemKind::Quorate, work)
+                .filter(|_| system != SystemKind::Quorate);
             let ratio = quorate.map(|quorate| quorate.per_second / medians.per_second);
             Some(Cell {
                 work,
@@ -118,7 +118,7 @@ impl<'a> Report<'a> {
 
     fn document(&self) -> Document {
         let mut document = Document::default();
-        document.paragraph(self.circumstances());
+        document.paragraph(self.describe_setup());
         let header = [
             "system",
             "version",
@@ -151,13 +151,18 @@ impl<'a> Report<'a> {
         let header = ["what was to be reached", "asked", "found", ""];
         let rows = self.targets.iter().map(|target| {
             let verdict = target.verdict.title().to_owned();
-            vec![target.what.clone(), target.asked(), target.shown(), verdict]
+            vec![
+                target.what.clone(),
+                target.format_bound(),
+                target.format_found(),
+                verdict,
+            ]
         });
         document.table(&header, rows.collect());
         document
     }
 
-    fn circumstances(&self) -> String {
+    fn describe_setup(&self) -> String {
         let (machine, settings) = (self.machine, &self.settings);
         let commit = self
             .commit
@@ -270,14 +275,14 @@ mod tests {
     fn one_run_is_written_for_people_for_the_documentation_and_for_programs() {
         let mut figures = Figures::default();
         for (quorate, etcd) in [(9_000.0, 4_000.0), (10_000.0, 5_000.0), (30_000.0, 4_500.0)] {
-            figures.add(Subject::Quorate, Work::Write64, sample(quorate, 5.0, 9.0));
+            figures.add(SystemKind::Quorate, Workload::Write64, sample(quorate, 5.0, 9.0));
             let mut other = sample(etcd, 12.0, 40.0);
             other.errors.insert("unavailable".into(), 1);
-            figures.add(Subject::Etcd, Work::Write64, other);
+            figures.add(SystemKind::Etcd, Workload::Write64, other);
         }
         let versions = [
-            (Subject::Quorate, "0.1.0".to_owned()),
-            (Subject::Etcd, "3.4.23".to_owned()),
+            (SystemKind::Quorate, "0.1.0".to_owned()),
+            (SystemKind::Etcd, "3.4.23".to_owned()),
         ]
         .into();
         let machine = machine();

@@ -4,26 +4,26 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use async_trait::async_trait;
-use quorate_bench::quorate::Stage;
-use quorate_torture::wait::Patience;
+use quorate_bench::quorate::Fixture;
+use quorate_torture::wait::Deadline;
 use tokio::net::TcpStream;
 
-use super::quorate::{client, http, over_http, wanted};
-use super::{How, Program, System};
-use crate::bare::Answers;
+use super::quorate::{client, http, over_http, stage_spec};
+use super::{Program, RunSettings, System};
+use crate::bare::RecordedResponses;
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::Work;
+use crate::work::Workload;
 
 pub(crate) struct Bare {
     servers: Servers,
     url: String,
-    stage: Arc<Stage>,
+    stage: Arc<Fixture>,
 }
 
 impl Bare {
     /// Starts the handler with the responses that were recorded from Quorate.
-    pub(crate) async fn start(program: &Program, answers: &Answers) -> Result<Self> {
+    pub(crate) async fn start(program: &Program, answers: &RecordedResponses) -> Result<Self> {
         let mut servers = program.servers("bare")?;
         let file = servers.path("answers.json");
         answers.save(&file)?;
@@ -35,13 +35,13 @@ impl Bare {
             format!("--answers={}", file.display()),
         ];
         servers.start("bare", program.binary(), args.into())?;
-        let patience = Patience::new("the bare handler listens", READY_WITHIN);
+        let patience = Deadline::new("the bare handler listens", READY_WITHIN);
         while let Err(error) = TcpStream::connect(&address).await {
             servers.check()?;
             patience.again(error).await?;
         }
         let url = format!("http://{address}");
-        let stage = Stage::made_before(&client(&[&url])?, answers.tag(), wanted(answers.rooms()));
+        let stage = Fixture::made_before(&client(&[&url])?, answers.tag(), stage_spec(answers.rooms()));
         Ok(Self {
             servers,
             url,
@@ -52,7 +52,7 @@ impl Bare {
 
 #[async_trait(?Send)]
 impl System for Bare {
-    async fn work(&mut self, work: Work, how: &How) -> Result<Sample> {
+    async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         let http = http(&self.url, work.clients())?;
         over_http(work, how, http, self.stage.clone(), &self.servers).await
     }

@@ -5,17 +5,17 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_bench::quorate::{Texts, scatter};
-use quorate_bench::{Call, Done, Fault, Target, Unheld};
-use quorate_torture::wait::Patience;
+use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_torture::wait::Deadline;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
 use super::etcd_locks::Locks;
-use super::etcd_wire::{Put, Range, put, range, standing};
-use super::{How, Program, System, measure};
+use super::etcd_wire::{Put, Range, member_status, put, range};
+use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Work};
+use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// The number of values stored under each prefix for the read workloads. It matches Quorate's messages per room.
 const VALUES: u64 = super::quorate::MESSAGES;
@@ -89,13 +89,13 @@ impl Etcd {
 
 #[async_trait(?Send)]
 impl System for Etcd {
-    async fn work(&mut self, work: Work, how: &How) -> Result<Sample> {
+    async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         let channels = self.connect(work.clients()).await?;
         let texts = Texts::new(VALUE_BYTES);
         let rooms = how.rooms as u64;
         self.works += 1;
         match work {
-            Work::Write1 | Work::Write64 | Work::Write256 | Work::Write1024 => {
+            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024 => {
                 let puts = Puts {
                     channels,
                     texts,
@@ -104,17 +104,19 @@ impl System for Etcd {
                 };
                 measure(puts, work, how, &self.servers).await
             }
-            Work::ReadOne | Work::ReadPage => {
+            Workload::ReadOne | Workload::ReadPage => {
                 let gets = Gets {
                     channels,
                     texts,
                     rooms,
-                    count: if work == Work::ReadOne { 1 } else { u64::from(PAGE) },
+                    count: if work == Workload::ReadOne { 1 } else { u64::from(PAGE) },
                 };
                 measure(gets, work, how, &self.servers).await
             }
-            Work::Lock200 => measure(Locks::new(channels, work.clients()).await?, work, how, &self.servers).await,
-            Work::Batch8 | Work::Batch16 | Work::BatchWs16 => bail!("etcd does not support {}", work.title()),
+            Workload::Lock200 => measure(Locks::new(channels, work.clients()).await?, work, how, &self.servers).await,
+            Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16 => {
+                bail!("etcd does not support {}", work.title())
+            }
         }
     }
 }
@@ -150,17 +152,17 @@ impl Target for Puts {
         Ok(Done::one(Some(call.number)))
     }
 
-    async fn read_back(&self, number: &u64) -> Result<(), Unheld> {
+    async fn read_back(&self, number: &u64) -> Result<(), VerifyError> {
         let request = Range {
             key: self.key(*number),
             end: Bytes::new(),
             limit: 1,
         };
         let found = range(&self.channels[0], &request).await;
-        let found = found.map_err(|status| Unheld::Unread(status.to_string()))?;
+        let found = found.map_err(|status| VerifyError::Unread(status.to_string()))?;
         match &found[..] {
             [value] if holds(&self.texts, value, *number) => Ok(()),
-            other => Err(Unheld::Lie(format!(
+            other => Err(VerifyError::Lie(format!(
                 "key {number:x} was acknowledged, but a read returned {other:?}"
             ))),
         }
@@ -209,7 +211,7 @@ impl Target for Gets {
         Ok(Done::one(None))
     }
 
-    async fn read_back(&self, receipt: &Self::Receipt) -> Result<(), Unheld> {
+    async fn read_back(&self, receipt: &Self::Receipt) -> Result<(), VerifyError> {
         match *receipt {}
     }
 }
@@ -234,7 +236,7 @@ pub(super) fn fault(status: &Status) -> Fault {
 
 /// Waits until all members agree on a leader, and returns its endpoint.
 async fn wait_leader(servers: &Servers, urls: &[String; 3]) -> Result<Endpoint> {
-    let patience = Patience::new("etcd has a leader", READY_WITHIN);
+    let patience = Deadline::new("etcd has a leader", READY_WITHIN);
     loop {
         servers.check()?;
         match leader(urls).await {
@@ -249,7 +251,7 @@ async fn leader(urls: &[String; 3]) -> Result<Endpoint> {
     let mut found = None;
     for url in urls {
         let endpoint = Endpoint::from_shared(url.clone())?.connect_timeout(std::time::Duration::from_secs(1));
-        let answer = standing(&endpoint.connect().await?).await?;
+        let answer = member_status(&endpoint.connect().await?).await?;
         if answer.leader == answer.member {
             found = Some(endpoint);
         }

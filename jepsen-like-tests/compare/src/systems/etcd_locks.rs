@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
-use quorate_bench::{Call, Done, Fault, Target, Unheld};
+use quorate_bench::{Call, Done, Fault, Target, VerifyError};
 use tonic::transport::Channel;
 
 use super::etcd::fault;
@@ -67,7 +67,7 @@ impl Target for Locks {
         })
     }
 
-    async fn read_back(&self, receipt: &Infallible) -> Result<(), Unheld> {
+    async fn read_back(&self, receipt: &Infallible) -> Result<(), VerifyError> {
         match *receipt {}
     }
 }

@@ -38,7 +38,7 @@ pub(super) struct Range {
 
 /// The id of the member that answered a status request, and the id of its leader (0 if it knows none).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Standing {
+pub(super) struct MemberStatus {
     pub(super) member: u64,
     pub(super) leader: u64,
 }
@@ -52,8 +52,8 @@ pub(super) async fn range(channel: &Channel, range: &Range) -> Result<Vec<Bytes>
     values(call(channel, RANGE, range.encode()).await?).ok_or_else(|| malformed(RANGE))
 }
 
-pub(super) async fn standing(channel: &Channel) -> Result<Standing, Status> {
-    Standing::decode(call(channel, STATUS, Bytes::new()).await?).ok_or_else(|| malformed(STATUS))
+pub(super) async fn member_status(channel: &Channel) -> Result<MemberStatus, Status> {
+    MemberStatus::decode(call(channel, STATUS, Bytes::new()).await?).ok_or_else(|| malformed(STATUS))
 }
 
 pub(super) async fn grant_lease(channel: &Channel, lease: u64, ttl_s: u64) -> Result<(), Status> {
@@ -172,7 +172,7 @@ fn values(mut answer: Bytes) -> Option<Vec<Bytes>> {
     Some(found)
 }
 
-impl Standing {
+impl MemberStatus {
     /// Decodes a `StatusResponse`. Field 1 is a header, whose field 2 is the member. Field 4 is the leader.
     fn decode(mut answer: Bytes) -> Option<Self> {
         let mut this = Self { member: 0, leader: 0 };
@@ -283,8 +283,8 @@ mod tests {
         assert_eq!(values(Bytes::new()), Some(vec![]));
         // A header (member 7), version, size, leader 300, and two fixed-width fields, which etcd itself never sends.
         let answer = b"\x0a\x02\x10\x07\x12\x063.4.23\x18\x80\x01\x20\xac\x02\x55aaaa\x59bbbbbbbb";
-        let found = Standing::decode(Bytes::from_static(answer)).expect("it is well-formed");
-        assert_eq!(found, Standing { member: 7, leader: 300 });
+        let found = MemberStatus::decode(Bytes::from_static(answer)).expect("it is well-formed");
+        assert_eq!(found, MemberStatus { member: 7, leader: 300 });
         for cut in [
             &b"\x12\x09\x0a"[..],
             b"\x12",
@@ -293,7 +293,7 @@ mod tests {
             b"\x55aa",
         ] {
             assert_eq!(values(Bytes::from_static(cut)), None, "{cut:?}");
-            assert_eq!(Standing::decode(Bytes::from_static(cut)), None, "{cut:?}");
+            assert_eq!(MemberStatus::decode(Bytes::from_static(cut)), None, "{cut:?}");
         }
     }
 }

@@ -18,13 +18,13 @@ use quorate_bench::{Load, Plan, Target, run};
 
 pub(crate) use self::bare::Bare;
 pub(crate) use self::etcd::Etcd;
-pub(crate) use self::nats::{Nats, Syncing};
+pub(crate) use self::nats::{Nats, SyncMode};
 pub(crate) use self::postgres::Postgres;
 pub(crate) use self::quorate::{MESSAGES, Quorate, beside_this_program};
-use crate::cpu::Watch;
+use crate::cpu::CpuMeter;
 use crate::figures::Sample;
 use crate::servers::Servers;
-use crate::work::Work;
+use crate::work::Workload;
 
 /// The time-out of an operation. After it, the operation is dropped and counted as an error.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
@@ -34,7 +34,7 @@ pub(crate) const FIRST_SEQ: u64 = MESSAGES + 1;
 
 /// The settings that all workloads share.
 #[derive(Debug, Clone)]
-pub(crate) struct How {
+pub(crate) struct RunSettings {
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
     pub(crate) sample: usize,
@@ -62,11 +62,11 @@ impl Program {
 #[async_trait(?Send)]
 pub(crate) trait System {
     /// Runs and measures a workload, which the system must support.
-    async fn work(&mut self, work: Work, how: &How) -> Result<Sample>;
+    async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample>;
 }
 
 /// Drives the target in a closed loop, and measures the CPU time of the servers and of the generator.
-async fn measure(target: impl Target, work: Work, how: &How, servers: &Servers) -> Result<Sample> {
+async fn measure(target: impl Target, work: Workload, how: &RunSettings, servers: &Servers) -> Result<Sample> {
     let plan = Plan {
         load: Load::Closed {
             clients: work.clients(),
@@ -77,9 +77,9 @@ async fn measure(target: impl Target, work: Work, how: &How, servers: &Servers) 
         sample: how.sample,
     };
     plan.check()?;
-    let watch = Watch::start(servers.ids(), plan.warm_up, plan.duration);
+    let watch = CpuMeter::start(servers.ids(), plan.warm_up, plan.duration);
     let report = run(Arc::new(target), plan, Arc::default()).await;
     servers.check()?;
-    let used = tokio::task::spawn_blocking(|| watch.end()).await??;
+    let used = tokio::task::spawn_blocking(|| watch.finish()).await??;
     Ok(Sample::new(report, used))
 }

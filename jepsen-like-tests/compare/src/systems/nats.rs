@@ -12,13 +12,13 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_bench::quorate::{Texts, scatter};
-use quorate_bench::{Call, Done, Fault, Target, Unheld};
-use quorate_torture::wait::Patience;
+use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_torture::wait::Deadline;
 
-use super::{How, Program, System, measure};
+use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::{SOCKETS, VALUE_BYTES, Work};
+use crate::work::{SOCKETS, VALUE_BYTES, Workload};
 
 const STREAM: &str = "compare";
 /// The time-out of one attempt to create the stream. Attempts fail until the servers have found each other.
@@ -26,20 +26,20 @@ const MAKE_WITHIN: Duration = Duration::from_secs(2);
 
 /// When a server syncs its writes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Syncing {
+pub(crate) enum SyncMode {
     /// Periodically.
     Default,
     /// Before it acknowledges a write.
     Always,
 }
 
-impl Syncing {
+impl SyncMode {
     /// The first version in which `sync_interval: always` also covers the Raft log, from which followers acknowledge.
     /// The setting itself exists since 2.10.0.
     pub(crate) const ALWAYS_SINCE: &str = "2.10.23";
 
     /// Returns whether a server of this version can sync before every acknowledgement.
-    pub(crate) fn can_be_always(version: &str) -> bool {
+    pub(crate) fn supports_always(version: &str) -> bool {
         let numbers = |version: &str| {
             let mut numbers = version.split('.').map(|number| number.parse::<u32>().unwrap_or(0));
             [(); 3].map(|()| numbers.next().unwrap_or(0))
@@ -55,7 +55,7 @@ pub(crate) struct Nats {
 }
 
 impl Nats {
-    pub(crate) async fn start(program: &Program, sync: Syncing) -> Result<Self> {
+    pub(crate) async fn start(program: &Program, sync: SyncMode) -> Result<Self> {
         let mut servers = program.servers("nats")?;
         let ports = free_ports(6)?;
         let routes: Vec<String> = ports[3..]
@@ -81,8 +81,11 @@ impl Nats {
 
 #[async_trait(?Send)]
 impl System for Nats {
-    async fn work(&mut self, work: Work, how: &How) -> Result<Sample> {
-        if !matches!(work, Work::Write1 | Work::Write64 | Work::Write256 | Work::Write1024) {
+    async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
+        if !matches!(
+            work,
+            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024
+        ) {
             bail!("JetStream does not support {}", work.title());
         }
         let connections = (0..work.clients().min(SOCKETS)).map(|_| async_nats::connect(&self.leader));
@@ -124,8 +127,8 @@ impl Target for Publishes {
         Ok(Done::one(Some((call.number, acknowledged.sequence))))
     }
 
-    async fn read_back(&self, (number, sequence): &(u64, u64)) -> Result<(), Unheld> {
-        let unread = |error: &dyn std::fmt::Display| Unheld::Unread(error.to_string());
+    async fn read_back(&self, (number, sequence): &(u64, u64)) -> Result<(), VerifyError> {
+        let unread = |error: &dyn std::fmt::Display| VerifyError::Unread(error.to_string());
         let stream = self.streams[0]
             .get_stream(STREAM)
             .await
@@ -137,7 +140,7 @@ impl Target for Publishes {
         let text = String::from_utf8_lossy(&found.payload);
         match self.texts.is(&text, *number) {
             true => Ok(()),
-            false => Err(Unheld::Lie(format!(
+            false => Err(VerifyError::Lie(format!(
                 "message {sequence} was acknowledged as number {number:x}, and reads {:?}",
                 text.chars().take(40).collect::<String>()
             ))),
@@ -155,13 +158,13 @@ fn fault(error: &PublishError) -> Fault {
 }
 
 /// Returns a server's configuration file. All other settings keep their defaults.
-fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, sync: Syncing) -> Result<String> {
+fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, sync: SyncMode) -> Result<String> {
     let mut text = String::new();
     writeln!(text, "server_name: {name}")?;
     writeln!(text, "listen: \"127.0.0.1:{client}\"")?;
     let sync = match sync {
-        Syncing::Default => "",
-        Syncing::Always => ", sync_interval: always",
+        SyncMode::Default => "",
+        SyncMode::Always => ", sync_interval: always",
     };
     writeln!(
         text,
@@ -178,7 +181,7 @@ fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, 
 
 /// Creates the stream, retrying until that succeeds. Returns the index of the server that leads it.
 async fn make_stream(servers: &Servers, addresses: &[String]) -> Result<usize> {
-    let patience = Patience::new("JetStream has a stream with three replicas", READY_WITHIN);
+    let patience = Deadline::new("JetStream has a stream with three replicas", READY_WITHIN);
     loop {
         servers.check()?;
         match tokio::time::timeout(MAKE_WITHIN, try_to_make_stream(addresses)).await {
@@ -220,9 +223,9 @@ mod tests {
         let of = |sync| config("nats-0", 1, 3, &routes, Path::new("/var/tmp/a b"), sync).expect("writing succeeds");
         let expected = "server_name: nats-0\nlisten: \"127.0.0.1:1\"\njetstream { store_dir: \"/var/tmp/a b\" }\ncluster {\n  \
                         name: compare\n  listen: \"127.0.0.1:3\"\n  routes: [\"nats://127.0.0.1:3\", \"nats://127.0.0.1:4\"]\n}\n";
-        assert_eq!(of(Syncing::Default), expected);
+        assert_eq!(of(SyncMode::Default), expected);
         let expected = expected.replace("a b\"", "a b\", sync_interval: always");
-        assert_eq!(of(Syncing::Always), expected);
+        assert_eq!(of(SyncMode::Always), expected);
     }
 
     #[test]
@@ -236,7 +239,7 @@ mod tests {
             ("1.12.0", false),
             ("dev", false),
         ] {
-            assert_eq!(Syncing::can_be_always(version), can, "{version}");
+            assert_eq!(SyncMode::supports_always(version), can, "{version}");
         }
     }
 }

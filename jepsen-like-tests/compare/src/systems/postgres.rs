@@ -14,15 +14,15 @@ use futures::future::try_join_all;
 use nix::sys::signal::Signal;
 use nix::unistd::{User, geteuid};
 use quorate_bench::quorate::{Texts, scatter};
-use quorate_bench::{Call, Done, Fault, Target, Unheld};
-use quorate_torture::wait::Patience;
+use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_torture::wait::Deadline;
 use tokio_postgres::{Client, Config, Error, NoTls, Row, Statement};
 
 use super::quorate::{MEMBERS, MESSAGES};
-use super::{How, Program, System, measure};
+use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, find, free_ports};
-use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Work};
+use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// One in this many responses is compared with the inserted rows, as for the other systems.
 const CHECKED: u64 = 16;
@@ -49,7 +49,7 @@ pub(crate) struct Postgres {
 impl Postgres {
     pub(crate) async fn start(program: &Program, rooms: usize) -> Result<Self> {
         // SIGQUIT is PostgreSQL's "immediate shutdown", which skips all clean-up.
-        let mut servers = program.servers("postgres")?.ended_by(Signal::SIGQUIT);
+        let mut servers = program.servers("postgres")?.with_stop_signal(Signal::SIGQUIT);
         let starter = Starter::new(&servers.path(""))?;
         let password = password()?;
         let names = [0, 1, 2].map(|id| format!("postgres-{id}"));
@@ -108,24 +108,24 @@ impl Postgres {
 
 #[async_trait(?Send)]
 impl System for Postgres {
-    async fn work(&mut self, work: Work, how: &How) -> Result<Sample> {
+    async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         self.works += 1;
         match work {
-            Work::Write1 | Work::Write64 | Work::Write256 | Work::Write1024 => {
+            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024 => {
                 measure(self.inserts(how.rooms), work, how, &self.servers).await
             }
-            Work::ReadOne | Work::ReadPage => {
+            Workload::ReadOne | Workload::ReadPage => {
                 // Update the planner's statistics. PostgreSQL does that automatically too, but only once a minute.
                 self.connections[0].client.batch_execute("ANALYZE messages").await?;
                 let selects = Selects {
                     connections: self.connections.clone(),
                     texts: Texts::new(VALUE_BYTES),
                     rooms: how.rooms as u64,
-                    count: if work == Work::ReadOne { 1 } else { u64::from(PAGE) },
+                    count: if work == Workload::ReadOne { 1 } else { u64::from(PAGE) },
                 };
                 measure(selects, work, how, &self.servers).await
             }
-            Work::Lock200 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => {
+            Workload::Lock200 | Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16 => {
                 bail!("PostgreSQL does not support {}", work.title())
             }
         }
@@ -199,14 +199,14 @@ impl Target for Inserts {
         Ok(Done::one(Some(call.number)))
     }
 
-    async fn read_back(&self, number: &u64) -> Result<(), Unheld> {
+    async fn read_back(&self, number: &u64) -> Result<(), VerifyError> {
         let Connection { client, read_one, .. } = &self.connections[0];
         let (room, seq) = key(self.room(*number), self.first + number);
         let found = client.query(read_one, &[&room, &seq]).await;
-        let found = found.map_err(|error| Unheld::Unread(error.to_string()))?;
+        let found = found.map_err(|error| VerifyError::Unread(error.to_string()))?;
         match &found[..] {
             [row] if holds(&self.texts, row, *number) => Ok(()),
-            other => Err(Unheld::Lie(format!(
+            other => Err(VerifyError::Lie(format!(
                 "message {seq} of room {room} was acknowledged, but a read returned {other:?}"
             ))),
         }
@@ -243,14 +243,18 @@ impl Target for Selects {
             let right = found.len() as u64 == self.count
                 && (first..).zip(&found).all(|(place, row)| holds(&self.texts, row, place));
             if !right {
-                let words = format!("{} messages from {first} in {room}, expected {}", found.len(), self.count);
+                let words = format!(
+                    "{} messages from {first} in {room}, expected {}",
+                    found.len(),
+                    self.count
+                );
                 return Err(Fault::Wrong(words));
             }
         }
         Ok(Done::one(None))
     }
 
-    async fn read_back(&self, receipt: &Self::Receipt) -> Result<(), Unheld> {
+    async fn read_back(&self, receipt: &Self::Receipt) -> Result<(), VerifyError> {
         match *receipt {}
     }
 }
@@ -399,7 +403,7 @@ fn settings(id: usize, ports: &[u16], password: &str) -> Result<String> {
 
 /// Waits until both standbys are streaming, then creates the table. Without a standby, a commit would block.
 async fn make_table(servers: &Servers, config: &Config) -> Result<()> {
-    let patience = Patience::new("PostgreSQL has two synchronous standbys", READY_WITHIN);
+    let patience = Deadline::new("PostgreSQL has two synchronous standbys", READY_WITHIN);
     loop {
         servers.check()?;
         match standbys(config).await {

@@ -7,15 +7,16 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use quorate_bench::quorate::{
-    Batches, Door, Http, Locks, PagePlace, Pages, Protocol, Reads, Sends, Sockets, Stage, Wanted, Wiring,
+    Batches, Fixture, FixtureSpec, Http, HttpOptions, Locks, PageStart, Pages, Protocol, Reads, Sends, Sockets,
+    Transport,
 };
 use quorate_client::{Client, Level, Options};
-use quorate_torture::wait::Patience;
+use quorate_torture::wait::Deadline;
 
-use super::{How, Program, System, measure};
+use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Work};
+use crate::work::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// The number of users. They are members of every room, and send the messages.
 pub(crate) const MEMBERS: usize = 8;
@@ -33,7 +34,7 @@ const PREFIX: &str = "compare";
 pub(crate) struct Quorate {
     servers: Servers,
     leader: String,
-    stage: Arc<Stage>,
+    stage: Arc<Fixture>,
 }
 
 impl Quorate {
@@ -59,7 +60,7 @@ impl Quorate {
         }
         let urls = ids.map(|id| format!("http://{}", client_addr(id)));
         let leader = wait_ready(&servers, &urls).await?;
-        let stage = Stage::build(&client(&urls)?, wanted(rooms), |_| ()).await?;
+        let stage = Fixture::build(&client(&urls)?, stage_spec(rooms), |_| ()).await?;
         Ok(Self {
             servers,
             leader,
@@ -72,36 +73,36 @@ impl Quorate {
         &self.leader
     }
 
-    pub(crate) fn stage(&self) -> &Stage {
+    pub(crate) fn stage(&self) -> &Fixture {
         &self.stage
     }
 }
 
 #[async_trait(?Send)]
 impl System for Quorate {
-    async fn work(&mut self, work: Work, how: &How) -> Result<Sample> {
+    async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         let http = http(&self.leader, work.clients())?;
         let stage = self.stage.clone();
-        let sockets = |count| Door::Sockets(Arc::new(Sockets::new(&http, &stage, count)));
+        let sockets = |count| Transport::Sockets(Arc::new(Sockets::new(&http, &stage, count)));
         let servers = &self.servers;
         match work {
-            Work::Write1024 => {
+            Workload::Write1024 => {
                 let sends = Sends::new(sockets(SOCKETS), stage.clone(), false);
                 measure(sends, work, how, servers).await
             }
-            Work::Batch8 | Work::Batch16 => {
-                let batches = Batches::new(Door::Http(http), stage.clone(), false, BATCH);
+            Workload::Batch8 | Workload::Batch16 => {
+                let batches = Batches::new(Transport::Http(http), stage.clone(), false, BATCH);
                 measure(batches, work, how, servers).await
             }
-            Work::Lock200 => {
+            Workload::Lock200 => {
                 let locks = Locks::new(http, &stage, 1, work.clients(), Duration::ZERO, LOCK_WAIT)?;
                 measure(locks, work, how, servers).await
             }
-            Work::BatchWs16 => {
+            Workload::BatchWs16 => {
                 let batches = Batches::new(sockets(BATCH_SOCKETS), stage.clone(), false, BATCH);
                 measure(batches, work, how, servers).await
             }
-            Work::Write1 | Work::Write64 | Work::Write256 | Work::ReadOne | Work::ReadPage => {
+            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::ReadOne | Workload::ReadPage => {
                 over_http(work, how, http, stage, servers).await
             }
         }
@@ -110,22 +111,22 @@ impl System for Quorate {
 
 /// Runs a workload that consists of plain HTTP requests. Quorate and the bare handler share this code.
 pub(super) async fn over_http(
-    work: Work,
-    how: &How,
+    work: Workload,
+    how: &RunSettings,
     http: Arc<Http>,
-    stage: Arc<Stage>,
+    stage: Arc<Fixture>,
     servers: &Servers,
 ) -> Result<Sample> {
     match work {
-        Work::Write1 | Work::Write64 | Work::Write256 => {
-            measure(Sends::new(Door::Http(http), stage, false), work, how, servers).await
+        Workload::Write1 | Workload::Write64 | Workload::Write256 => {
+            measure(Sends::new(Transport::Http(http), stage, false), work, how, servers).await
         }
-        Work::ReadOne => measure(Reads::new(http, stage, Level::Linearizable), work, how, servers).await,
-        Work::ReadPage => {
-            let pages = Pages::new(http, stage, Level::Linearizable, PagePlace::Any, PAGE);
+        Workload::ReadOne => measure(Reads::new(http, stage, Level::Linearizable), work, how, servers).await,
+        Workload::ReadPage => {
+            let pages = Pages::new(http, stage, Level::Linearizable, PageStart::Any, PAGE);
             measure(pages, work, how, servers).await
         }
-        Work::Write1024 | Work::Lock200 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => {
+        Workload::Write1024 | Workload::Lock200 | Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16 => {
             bail!("{} is not a plain HTTP workload", work.title())
         }
     }
@@ -133,7 +134,7 @@ pub(super) async fn over_http(
 
 /// Returns an HTTP/1.1 transport that sends all requests to this node, with one connection per client.
 pub(super) fn http(node: &str, clients: usize) -> Result<Arc<Http>> {
-    let wiring = Wiring {
+    let wiring = HttpOptions {
         nodes: vec![node.to_owned()],
         token: None,
         user: None,
@@ -152,8 +153,8 @@ pub(super) fn client(urls: &[impl AsRef<str>]) -> Result<Client> {
     Ok(Client::new(urls, options)?)
 }
 
-pub(super) fn wanted(rooms: usize) -> Wanted {
-    Wanted {
+pub(super) fn stage_spec(rooms: usize) -> FixtureSpec {
+    FixtureSpec {
         prefix: PREFIX.to_owned(),
         rooms,
         members: MEMBERS,
@@ -164,7 +165,7 @@ pub(super) fn wanted(rooms: usize) -> Wanted {
 
 /// Waits until every node is ready, and returns the leader's URL.
 async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
-    let patience = Patience::new("all nodes of Quorate are ready", READY_WITHIN);
+    let patience = Deadline::new("all nodes of Quorate are ready", READY_WITHIN);
     let probe = reqwest::Client::builder()
         .no_proxy()
         .timeout(Duration::from_secs(1))

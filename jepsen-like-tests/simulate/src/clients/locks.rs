@@ -9,14 +9,14 @@ use quorate_state_machine::rejection::Code;
 use quorate_state_machine::{
     AcquireLock, Command, FencingToken, GetWait, LockId, LockWait, ReleaseLock, RenewLock, Revision, WaiterId,
 };
-use quorate_torture::checker::locks::{ACQUIRE, Acquire, FENCE, Granted, LOST, RELEASE, RENEW, Under};
+use quorate_torture::checker::locks::{ACQUIRE, Acquire, FENCE, Granted, LOST, RELEASE, RENEW, TokenRequest};
 use quorate_torture::history::Entry;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::stage::Stage;
+use super::stage::ClientState;
 use crate::node::{Core, lock};
 
 const LOCKS: [&str; 2] = ["deploy", "leader"];
@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// apply that decision.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+pub(super) async fn step(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     let name = LOCKS[rng.random_range(0..LOCKS.len())];
     let ttl_ms = rng.random_range(TTL_MS);
     let wait_ms = if rng.random_bool(0.5) {
@@ -69,7 +69,14 @@ fn value(value: serde_json::Value) -> Entry {
     }
 }
 
-async fn acquire(stage: &Stage, core: &Core, name: &str, ttl_ms: u64, wait_ms: u64, waiter: WaiterId) -> Option<u64> {
+async fn acquire(
+    stage: &ClientState,
+    core: &Core,
+    name: &str,
+    ttl_ms: u64,
+    wait_ms: u64,
+    waiter: WaiterId,
+) -> Option<u64> {
     let owner = stage.new_name();
     let asked = json!(Acquire {
         owner: owner.clone(),
@@ -99,12 +106,12 @@ async fn acquire(stage: &Stage, core: &Core, name: &str, ttl_ms: u64, wait_ms: u
             Ok(granted) => granted,
         },
         Ok(other) => {
-            stage.violation(format!("unexpected response to a lock request: {other:?}"));
+            stage.report_violation(format!("unexpected response to a lock request: {other:?}"));
             None
         }
         Err(refused) if refused.code == Code::LockHeld => None,
         Err(refused) => {
-            stage.violation(format!("a lock was refused: {refused}"));
+            stage.report_violation(format!("a lock was refused: {refused}"));
             None
         }
     };
@@ -125,7 +132,7 @@ struct Undecided;
 
 /// Polls this node until the wait is decided. Returns `None` if the wait ended without a grant.
 async fn wait(
-    stage: &Stage,
+    stage: &ClientState,
     core: &Core,
     lock: LockId,
     since: Revision,
@@ -155,8 +162,8 @@ async fn wait(
     Err(Undecided)
 }
 
-async fn renew(stage: &Stage, core: &Core, name: &str, token: u64, ttl_ms: u64) {
-    let asked = json!(Under {
+async fn renew(stage: &ClientState, core: &Core, name: &str, token: u64, ttl_ms: u64) {
+    let asked = json!(TokenRequest {
         token,
         ttl_ms: Some(ttl_ms),
     });
@@ -172,13 +179,13 @@ async fn renew(stage: &Stage, core: &Core, name: &str, token: u64, ttl_ms: u64) 
     {
         Ok(Ok(_)) => operation.ok(Entry::default()),
         Ok(Err(refused)) if refused.code == Code::LockLost => operation.fail(value(json!(LOST))),
-        Ok(Err(refused)) => stage.violation(format!("a renewal was refused: {refused}")),
+        Ok(Err(refused)) => stage.report_violation(format!("a renewal was refused: {refused}")),
         Err(_) => {}
     }
 }
 
-async fn release(stage: &Stage, core: &Core, name: &str, token: u64) {
-    let operation = stage.begin(RELEASE, entry(core, name, json!(Under { token, ttl_ms: None })));
+async fn release(stage: &ClientState, core: &Core, name: &str, token: u64) {
+    let operation = stage.begin(RELEASE, entry(core, name, json!(TokenRequest { token, ttl_ms: None })));
     let command = Command::ReleaseLock(ReleaseLock {
         lock: name.to_owned(),
         token: FencingToken(token),
@@ -189,14 +196,14 @@ async fn release(stage: &Stage, core: &Core, name: &str, token: u64) {
     {
         Ok(Ok(_)) => operation.ok(Entry::default()),
         Ok(Err(refused)) if refused.code == Code::LockLost => operation.fail(value(json!(LOST))),
-        Ok(Err(refused)) => stage.violation(format!("a release was refused: {refused}")),
+        Ok(Err(refused)) => stage.report_violation(format!("a release was refused: {refused}")),
         Err(_) => {}
     }
 }
 
 /// Writes to the resource that the lock guards. The resource rejects a token smaller than the largest it has seen.
-fn write_to_resource(stage: &Stage, core: &Core, name: &'static str, token: u64) {
-    let operation = stage.begin(FENCE, entry(core, name, json!(Under { token, ttl_ms: None })));
+fn write_to_resource(stage: &ClientState, core: &Core, name: &'static str, token: u64) {
+    let operation = stage.begin(FENCE, entry(core, name, json!(TokenRequest { token, ttl_ms: None })));
     let mut fences = lock(&stage.fences);
     let (greatest, writes) = fences.entry(name).or_default();
     if token < *greatest {

@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use quorate_api::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions};
 use quorate_state_machine::{
-    Ask, Caller, Command, Conditions, CreateRoom, Envelope, Idempotency, Outcome, Rejection, RoomKind, SpaceId,
+    Caller, Command, Conditions, CreateRoom, Envelope, Idempotency, Outcome, Rejection, RoomKind, SpaceId, TypedQuery,
 };
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-pub(crate) use self::rooms::{ROOMS, whole_room};
-pub(crate) use self::stage::Stage;
+pub(crate) use self::rooms::{ROOMS, all_messages};
+pub(crate) use self::stage::ClientState;
 pub(crate) use self::streams::ROOM as STREAM_ROOM;
 use crate::node::Core;
 
@@ -27,7 +27,7 @@ const THINK_MS_MAX: u64 = 40;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs one client until its node crashes or the clients are stopped. `number` selects the workload.
-pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut rng: ChaCha8Rng, number: u64) {
+pub(crate) async fn run_client(stage: Arc<ClientState>, core: Core, mut rng: ChaCha8Rng, number: u64) {
     if number == 0 {
         create_rooms(&stage, &core).await;
     }
@@ -45,7 +45,7 @@ pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut rng: ChaCha8Rng, num
 pub(crate) const CLIENTS: u64 = 4;
 
 /// Creates the rooms. Every node tries this, and only the first attempt has an effect.
-async fn create_rooms(stage: &Stage, core: &Core) {
+async fn create_rooms(stage: &ClientState, core: &Core) {
     for room in ROOMS.into_iter().chain([STREAM_ROOM]) {
         let command = Command::CreateRoom(CreateRoom {
             room: room.to_owned(),
@@ -61,7 +61,7 @@ async fn create_rooms(stage: &Stage, core: &Core) {
 }
 
 async fn write(
-    stage: &Stage,
+    stage: &ClientState,
     core: &Core,
     command: Command,
     idempotency: Option<Idempotency>,
@@ -83,8 +83,8 @@ async fn write(
     Ok(written.outcome)
 }
 
-async fn read<Q: Ask>(
-    stage: &Stage,
+async fn read<Q: TypedQuery>(
+    stage: &ClientState,
     core: &Core,
     question: Q,
     level: Level,

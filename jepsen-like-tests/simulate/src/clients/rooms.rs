@@ -3,7 +3,7 @@
 use quorate_api::replica::Level;
 use quorate_state_machine::apply::{Response, Sent};
 use quorate_state_machine::{
-    Caller, Command, GetPage, Idempotency, Message, NewMessage, Outcome, Page, PageEnds, Query, SendMessages, Seq,
+    Caller, Command, GetPage, Idempotency, Message, NewMessage, Outcome, Page, PageBounds, Query, SendMessages, Seq,
     SpaceId, query,
 };
 use quorate_storage::state::{MemoryState, StateStore};
@@ -12,7 +12,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use super::stage::Stage;
+use super::stage::ClientState;
 use crate::node::{Core, lock};
 
 pub(crate) const ROOMS: [&str; 2] = ["general", "random"];
@@ -26,20 +26,20 @@ const UNFINISHED_MAX: usize = 64;
 const ACKNOWLEDGED_MAX: usize = 256;
 
 /// A send whose outcome is not known yet. A client on any node may retry it.
-pub(super) struct Unfinished {
+pub(super) struct PendingSend {
     process: Process,
     room: &'static str,
     text: String,
 }
 
 #[derive(Clone)]
-pub(super) struct Acknowledged {
+pub(super) struct AcknowledgedSend {
     room: &'static str,
     text: String,
     seq: u64,
 }
 
-pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+pub(super) async fn step(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     let room = ROOMS[rng.random_range(0..ROOMS.len())];
     match rng.random_range(0..100) {
         0..40 => send_new(stage, core, room).await,
@@ -49,7 +49,7 @@ pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
     }
 }
 
-async fn send_new(stage: &Stage, core: &Core, room: &'static str) {
+async fn send_new(stage: &ClientState, core: &Core, room: &'static str) {
     let text = stage.new_name();
     let begun = Entry {
         key: Some(room.to_owned()),
@@ -59,11 +59,11 @@ async fn send_new(stage: &Stage, core: &Core, room: &'static str) {
     };
     let process = stage.begin(SEND, begun).process;
     // Queue the send first, so that another node's client retries it if this node crashes.
-    queue_send(stage, Unfinished { process, room, text });
+    queue_send(stage, PendingSend { process, room, text });
     send_queued(stage, core).await;
 }
 
-fn queue_send(stage: &Stage, send: Unfinished) {
+fn queue_send(stage: &ClientState, send: PendingSend) {
     let mut unfinished = lock(&stage.unfinished);
     if unfinished.len() >= UNFINISHED_MAX {
         unfinished.pop_front();
@@ -72,7 +72,7 @@ fn queue_send(stage: &Stage, send: Unfinished) {
 }
 
 /// Attempts the most recently queued unfinished send.
-async fn send_queued(stage: &Stage, core: &Core) {
+async fn send_queued(stage: &ClientState, core: &Core) {
     let taken = lock(&stage.unfinished).pop_back();
     let Some(send) = taken else { return };
     let (process, room, text) = (send.process, send.room, send.text.clone());
@@ -100,14 +100,14 @@ async fn send_queued(stage: &Stage, core: &Core) {
             if acknowledged.len() >= ACKNOWLEDGED_MAX {
                 acknowledged.pop_front();
             }
-            acknowledged.push_back(Acknowledged { room, text, seq: seq.0 });
+            acknowledged.push_back(AcknowledgedSend { room, text, seq: seq.0 });
         }
         // The room does not exist yet.
         Ok(Err(_)) => {
             requeue.disarm();
             stage.history.record(process, Kind::Fail, SEND, named(Entry::default()));
         }
-        Ok(Ok(other)) => stage.violation(format!("unexpected response to a send: {other:?}")),
+        Ok(Ok(other)) => stage.report_violation(format!("unexpected response to a send: {other:?}")),
         // Dropping `requeue` queues the send for a retry.
         Err(_) => {}
     }
@@ -115,8 +115,8 @@ async fn send_queued(stage: &Stage, core: &Core) {
 
 /// Returns a send to the retry queue when dropped, which also happens if the node crashes.
 struct RequeueOnDrop<'a> {
-    stage: &'a Stage,
-    send: Option<Unfinished>,
+    stage: &'a ClientState,
+    send: Option<PendingSend>,
 }
 
 impl RequeueOnDrop<'_> {
@@ -134,7 +134,7 @@ impl Drop for RequeueOnDrop<'_> {
 }
 
 /// Repeats an acknowledged send and checks that the original response is replayed.
-async fn send_again(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+async fn send_again(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     let chosen = {
         let acknowledged = lock(&stage.acknowledged);
         match acknowledged.len() {
@@ -142,20 +142,20 @@ async fn send_again(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
             all => acknowledged[rng.random_range(0..all)].clone(),
         }
     };
-    let Acknowledged { room, text, seq } = chosen;
+    let AcknowledgedSend { room, text, seq } = chosen;
     let Ok(outcome) = send_once(stage, core, room, &text).await else {
         return;
     };
     match outcome.response {
         Ok(Response::Sent(Sent { seq: again, .. })) if again.0 == seq && outcome.replayed => {}
-        other => stage.violation(format!(
+        other => stage.report_violation(format!(
             "{text} was acknowledged at seq {seq} of {room}; repeating it returned {other:?} (replayed: {})",
             outcome.replayed
         )),
     }
 }
 
-async fn read(stage: &Stage, core: &Core, room: &'static str) {
+async fn read(stage: &ClientState, core: &Core, room: &'static str) {
     let begun = Entry {
         key: Some(room.to_owned()),
         node: Some(core.book.id),
@@ -165,7 +165,7 @@ async fn read(stage: &Stage, core: &Core, room: &'static str) {
     let mut messages = Vec::new();
     let page = page(room, Page::Newest, PAGE, &mut messages);
     match super::read(stage, core, page, Level::Linearizable).await {
-        Ok(Ok(PageEnds { last_seq, .. })) => {
+        Ok(Ok(PageBounds { last_seq, .. })) => {
             let shown: Vec<_> = messages.iter().map(|message| (message.seq.0, &message.text)).collect();
             operation.ok(Entry {
                 value: Some(json!(shown)),
@@ -190,7 +190,7 @@ fn page<'a>(room: &str, from: Page, limit: u32, messages: &'a mut Vec<Message>) 
 /// Makes one attempt at a send. Retries of the same text are deduplicated: by an idempotency key for half of the texts,
 /// by `client_id` for the other half.
 async fn send_once(
-    stage: &Stage,
+    stage: &ClientState,
     core: &Core,
     room: &str,
     text: &str,
@@ -222,7 +222,7 @@ pub(super) fn send(room: &str, text: &str, with_client_id: bool) -> Command {
 }
 
 /// Returns the seq and text of every message of the room in a node's state.
-pub(crate) fn whole_room(state: &MemoryState, room: &str) -> Vec<(u64, Option<String>)> {
+pub(crate) fn all_messages(state: &MemoryState, room: &str) -> Vec<(u64, Option<String>)> {
     let mut all: Vec<(u64, Option<String>)> = Vec::new();
     loop {
         let after = Page::After(Seq(all.last().map_or(0, |(seq, _)| *seq)));

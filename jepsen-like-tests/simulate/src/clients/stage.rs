@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex};
 
 use quorate_torture::history::{Entry, History, Kind, Process};
 
-use super::rooms::{Acknowledged, Unfinished};
+use super::rooms::{AcknowledgedSend, PendingSend};
 use crate::node::lock;
 
-pub(crate) struct Stage {
+pub(crate) struct ClientState {
     pub(crate) history: History,
     stopping: AtomicBool,
     /// A counter that makes every message text and lock owner unique.
@@ -17,16 +17,16 @@ pub(crate) struct Stage {
     writes: AtomicU64,
     reads: AtomicU64,
     /// This mutex and those below are held only briefly, never across an await.
-    pub(super) unfinished: Mutex<VecDeque<Unfinished>>,
-    pub(super) acknowledged: Mutex<VecDeque<Acknowledged>>,
+    pub(super) unfinished: Mutex<VecDeque<PendingSend>>,
+    pub(super) acknowledged: Mutex<VecDeque<AcknowledgedSend>>,
     /// The seqs of the acknowledged sends to the streamed room.
-    pub(super) told: Mutex<Vec<u64>>,
+    pub(super) streamed_seqs: Mutex<Vec<u64>>,
     /// For each lock, the largest token that its guarded resource has seen, and the number of writes it has accepted.
     pub(super) fences: Mutex<BTreeMap<&'static str, (u64, u64)>>,
     violations: Mutex<Vec<String>>,
 }
 
-impl Stage {
+impl ClientState {
     pub(crate) fn new(history: History) -> Arc<Self> {
         Arc::new(Self {
             history,
@@ -36,7 +36,7 @@ impl Stage {
             reads: AtomicU64::new(0),
             unfinished: Mutex::default(),
             acknowledged: Mutex::default(),
-            told: Mutex::default(),
+            streamed_seqs: Mutex::default(),
             fences: Mutex::default(),
             violations: Mutex::default(),
         })
@@ -56,7 +56,7 @@ impl Stage {
     }
 
     /// Returns the number of writes and reads that got a response.
-    pub(crate) fn answered(&self) -> u64 {
+    pub(crate) fn completed_operations(&self) -> u64 {
         self.writes() + self.reads.load(Ordering::Relaxed)
     }
 
@@ -77,7 +77,7 @@ impl Stage {
         lock(&self.violations).clone()
     }
 
-    pub(super) fn violation(&self, what: String) {
+    pub(super) fn report_violation(&self, what: String) {
         lock(&self.violations).push(what);
     }
 
@@ -98,7 +98,7 @@ impl Stage {
 
 /// An operation in progress. If it is dropped without `ok` or `fail`, its outcome is unknown in the history.
 pub(crate) struct Operation<'a> {
-    stage: &'a Stage,
+    stage: &'a ClientState,
     pub(super) process: Process,
     f: &'static str,
     key: Option<String>,

@@ -10,7 +10,7 @@ use quorate_state_machine::{
     Command, EditMessage, GetChanges, GetRoom, Position, RoomChange, RoomChangeBody, RoomChanges, RoomCursor, Seq,
     Topic,
 };
-use quorate_torture::checker::streams::{Begin, EDIT, Frame, READ, SEND};
+use quorate_torture::checker::streams::{EDIT, Frame, READ, SEND, StreamStart};
 use quorate_torture::history::Entry;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
 use super::rooms::send;
-use super::stage::{Operation, Stage};
+use super::stage::{ClientState, Operation};
 use crate::node::{Core, lock};
 
 pub(crate) const ROOM: &str = "feed";
@@ -27,7 +27,7 @@ const LIMIT: u32 = 16;
 /// How long a connection lasts.
 const LASTS_MS: std::ops::Range<u64> = 50..1500;
 
-pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+pub(super) async fn step(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     match rng.random_range(0..10) {
         0..4 => send_one(stage, core).await,
         4 => edit_one(stage, core, rng).await,
@@ -44,7 +44,7 @@ fn entry(core: &Core, value: serde_json::Value) -> Entry {
     }
 }
 
-async fn send_one(stage: &Stage, core: &Core) {
+async fn send_one(stage: &ClientState, core: &Core) {
     let text = stage.new_name();
     let operation = stage.begin(SEND, entry(core, json!(text)));
     let sent = super::write(stage, core, send(ROOM, &text, true), None).await;
@@ -55,9 +55,9 @@ async fn send_one(stage: &Stage, core: &Core) {
                 rev: Some(rev.0),
                 ..Entry::default()
             });
-            lock(&stage.told).push(seq.0);
+            lock(&stage.streamed_seqs).push(seq.0);
         }
-        Ok(Ok(other)) => stage.violation(format!("unexpected response to a send: {other:?}")),
+        Ok(Ok(other)) => stage.report_violation(format!("unexpected response to a send: {other:?}")),
         // The room does not exist yet.
         Ok(Err(_)) => operation.fail(Entry::default()),
         Err(_) => {}
@@ -66,9 +66,9 @@ async fn send_one(stage: &Stage, core: &Core) {
 
 /// Edits a message whose send was acknowledged. For other messages, the checker would not know the text before the
 /// edit.
-async fn edit_one(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+async fn edit_one(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     let seq = {
-        let told = lock(&stage.told);
+        let told = lock(&stage.streamed_seqs);
         match told.len() {
             0 => return,
             all => told[rng.random_range(0..all)],
@@ -94,13 +94,13 @@ async fn edit_one(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
             rev: Some(message.rev.0),
             ..Entry::default()
         }),
-        Ok(Ok(other)) => stage.violation(format!("unexpected response to an edit: {other:?}")),
+        Ok(Ok(other)) => stage.report_violation(format!("unexpected response to an edit: {other:?}")),
         Ok(Err(_)) => operation.fail(Entry::default()),
         Err(_) => {}
     }
 }
 
-async fn last_seq(stage: &Stage, core: &Core) -> Option<u64> {
+async fn last_seq(stage: &ClientState, core: &Core) -> Option<u64> {
     let room = GetRoom { room: ROOM.to_owned() };
     let room = super::read(stage, core, room, Level::Local).await.ok()?.ok()?;
     Some(room.last_seq.0)
@@ -117,18 +117,18 @@ struct ResumePoint {
 }
 
 /// Streams the room twice: first from a random seq, then resuming after the last item that was delivered.
-async fn follow(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+async fn follow(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     let Some(last) = last_seq(stage, core).await else {
         return;
     };
     let after = rng.random_range(0..=last);
     let until = |rng: &mut ChaCha8Rng| Instant::now() + Duration::from_millis(rng.random_range(LASTS_MS));
-    let begin = Connection::begin(stage, core, Begin::Seq { after });
+    let begin = Connection::begin(stage, core, StreamStart::Seq { after });
     let resume = begin
         .run(stage, core, RoomCursor::AfterSeq(Seq(after)), after, until(rng))
         .await;
     if let Some(ResumePoint { position, after, rev }) = resume {
-        let begin = Connection::begin(stage, core, Begin::Id { after, rev });
+        let begin = Connection::begin(stage, core, StreamStart::Id { after, rev });
         begin
             .run(stage, core, RoomCursor::After(position), after, until(rng))
             .await;
@@ -142,7 +142,7 @@ struct Connection<'a> {
 }
 
 impl<'a> Connection<'a> {
-    fn begin(stage: &'a Stage, core: &Core, begin: Begin) -> Self {
+    fn begin(stage: &'a ClientState, core: &Core, begin: StreamStart) -> Self {
         Self {
             operation: Some(stage.begin(READ, entry(core, json!(begin)))),
             frames: Vec::new(),
@@ -151,7 +151,7 @@ impl<'a> Connection<'a> {
 
     async fn run(
         mut self,
-        stage: &Stage,
+        stage: &ClientState,
         core: &Core,
         mut cursor: RoomCursor,
         mut after: u64,

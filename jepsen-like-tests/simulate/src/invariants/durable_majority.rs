@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use quorate_storage::log::LogId;
 
-use super::{Invariant, Seen, has_majority};
+use super::{Invariant, NodeView, has_majority};
 
 /// A committed entry is on the disks of a majority of the servers, so it survives even if all servers crash at once.
 #[derive(Default)]
@@ -15,7 +15,7 @@ impl Invariant for DurableMajority {
         "committed on a majority of disks (§5.3, §8)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         let furthest = nodes.iter().max_by_key(|node| node.applied);
         let Some((node, applied)) = furthest.and_then(|node| Some((node, node.applied?))) else {
             return Ok(());
@@ -26,7 +26,7 @@ impl Invariant for DurableMajority {
         self.checked = Some(applied);
         let keepers: BTreeSet<u64> = nodes
             .iter()
-            .filter(|node| node.keeps(applied))
+            .filter(|node| node.is_durable(applied))
             .map(|node| node.id)
             .collect();
         // The membership may have changed since the entry was committed, so accept either configuration.

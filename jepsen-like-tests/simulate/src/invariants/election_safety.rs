@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use quorate_storage::log::Vote;
 
-use super::{Invariant, Seen, has_majority};
+use super::{Invariant, NodeView, has_majority};
 
 /// At most one leader can be elected in a term. A leader needs durable votes from a majority, any two majorities share
 /// a server, and that server votes only once.
@@ -20,9 +20,9 @@ impl Invariant for ElectionSafety {
         "election safety (§5.2)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for leader in nodes {
-            let Some(term) = leader.leads else { continue };
+            let Some(term) = leader.leader_term else { continue };
             if !self.elected.insert((term, leader.id)) {
                 continue;
             }

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use super::{Invariant, Seen};
+use super::{Invariant, NodeView};
 
 /// A leader never overwrites or deletes entries in its log; it only appends new entries.
 #[derive(Default)]
@@ -13,18 +13,18 @@ impl Invariant for LeaderAppendOnly {
         "leader append-only (§5.3)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
-            let before = match node.leads {
+            let before = match node.leader_term {
                 Some(term) => self.led.insert(node.id, term),
                 None => self.led.remove(&node.id),
             };
             // Skip a node that has restarted, because a crash loses unsynced entries.
-            let led_on = !node.is_new && node.leads.is_some() && before == node.leads;
+            let led_on = !node.has_restarted && node.leader_term.is_some() && before == node.leader_term;
             if let Some(gone) = node.truncated.last().filter(|_| led_on) {
                 return Err(format!(
                     "node {} leads term {:?} and dropped entry {gone}",
-                    node.id, node.leads
+                    node.id, node.leader_term
                 ));
             }
         }

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use quorate_storage::log::LogId;
 
-use super::{Invariant, Seen};
+use super::{Invariant, NodeView};
 
 /// If a log entry is committed in a given term, then that entry will be present in the logs of the leaders for
 /// all higher-numbered terms.
@@ -18,9 +18,9 @@ impl Invariant for LeaderCompleteness {
         "leader completeness (§5.4)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
-            let Some(term) = node.leads else { continue };
+            let Some(term) = node.leader_term else { continue };
             if !self.leaders.insert((term, node.id)) {
                 continue;
             }

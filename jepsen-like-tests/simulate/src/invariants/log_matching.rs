@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use quorate_storage::log::LogId;
 
-use super::{Invariant, Seen};
+use super::{Invariant, NodeView};
 
 /// If two logs contain an entry with the same index and term, then the logs are identical in all entries up
 /// through the given index.
@@ -20,7 +20,7 @@ impl Invariant for LogMatching {
         "log matching (§5.3)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
             let checked = self.checked.get(&node.id).copied();
             let unchanged = checked.filter(|checked| node.ids.get(&checked.index) == Some(checked));

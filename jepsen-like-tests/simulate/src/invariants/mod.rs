@@ -20,10 +20,10 @@ use crate::disk::Disk;
 use crate::node::Node;
 
 /// The observed state of one node, running or not.
-pub(crate) struct Seen {
+pub(crate) struct NodeView {
     pub(crate) id: u64,
     /// The term in which the node claims to be leader. `None` if it makes no such claim.
-    pub(crate) leads: Option<u64>,
+    pub(crate) leader_term: Option<u64>,
     pub(crate) log: LogState,
     pub(crate) durable: LogState,
     pub(crate) applied: Option<LogId>,
@@ -35,12 +35,12 @@ pub(crate) struct Seen {
     /// The entries that were removed from the end of the log since the last step.
     pub(crate) truncated: Vec<LogId>,
     /// Whether the node has started or restarted since the last step.
-    pub(crate) is_new: bool,
+    pub(crate) has_restarted: bool,
 }
 
-impl Seen {
+impl NodeView {
     /// Returns whether the entry would survive a crash of this node, either in the log or as part of the state.
-    pub(crate) fn keeps(&self, id: LogId) -> bool {
+    pub(crate) fn is_durable(&self, id: LogId) -> bool {
         let covered = |upto: Option<LogId>| upto.is_some_and(|upto| upto.index >= id.index);
         self.disk.log.durable_id(id.index) == Some(id)
             || covered(self.durable.purged)
@@ -56,7 +56,7 @@ impl Seen {
 pub(crate) trait Invariant {
     /// Returns the name of the property and its section in the paper.
     fn name(&self) -> &'static str;
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String>;
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String>;
 }
 
 fn all() -> Vec<Box<dyn Invariant>> {
@@ -80,13 +80,13 @@ fn has_majority(config: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
 }
 
 /// Observes all nodes and checks the invariants after every step.
-pub(crate) struct Watch {
+pub(crate) struct InvariantChecker {
     invariants: Vec<Box<dyn Invariant>>,
-    seen: BTreeMap<u64, Seen>,
+    seen: BTreeMap<u64, NodeView>,
     runs: BTreeMap<u64, u64>,
 }
 
-impl Watch {
+impl InvariantChecker {
     pub(crate) fn new() -> Self {
         Self {
             invariants: all(),
@@ -96,7 +96,10 @@ impl Watch {
     }
 
     /// Returns the observed state of each node, or an error that describes the first violated invariant.
-    pub(crate) fn look<'a>(&mut self, nodes: impl Iterator<Item = &'a Node>) -> Result<&BTreeMap<u64, Seen>, String> {
+    pub(crate) fn check<'a>(
+        &mut self,
+        nodes: impl Iterator<Item = &'a Node>,
+    ) -> Result<&BTreeMap<u64, NodeView>, String> {
         let mut now = Vec::new();
         for node in nodes {
             let before = self.seen.remove(&node.id);
@@ -113,7 +116,7 @@ impl Watch {
     }
 }
 
-fn observe(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
+fn observe(node: &Node, before: Option<NodeView>, is_new: bool) -> NodeView {
     let disk = node.disk();
     let log = disk.log.state();
     let mut ids = before.map(|before| before.ids).unwrap_or_default();
@@ -134,9 +137,9 @@ fn observe(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
         }
         None => (None, Vec::new()),
     };
-    Seen {
+    NodeView {
         id: node.id,
-        leads,
+        leader_term: leads,
         durable: disk.log.durable_state(),
         log,
         applied: core.and_then(|core| core.applied.borrow().log_id),
@@ -144,7 +147,7 @@ fn observe(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
         disk,
         ids,
         truncated,
-        is_new,
+        has_restarted: is_new,
     }
 }
 
@@ -186,7 +189,7 @@ mod tests {
     }
 
     /// Returns a node of a three-node cluster whose log has these entries, all synced.
-    fn seen(node: u64, ids: &[LogId]) -> Seen {
+    fn seen(node: u64, ids: &[LogId]) -> NodeView {
         let disk = Disk::empty();
         let records = ids.iter().map(|id| Record {
             id: *id,
@@ -195,9 +198,9 @@ mod tests {
         disk.log.append(records.collect(), Box::new(|_| {}));
         disk.log.flush();
         let log = disk.log.state();
-        Seen {
+        NodeView {
             id: node,
-            leads: None,
+            leader_term: None,
             durable: log,
             log,
             applied: None,
@@ -205,11 +208,11 @@ mod tests {
             disk,
             ids: ids.iter().map(|id| (id.index, *id)).collect(),
             truncated: Vec::new(),
-            is_new: false,
+            has_restarted: false,
         }
     }
 
-    fn voted(mut seen: Seen, term: u64, leader: u64) -> Seen {
+    fn voted(mut seen: NodeView, term: u64, leader: u64) -> NodeView {
         seen.durable.vote = Some(Vote {
             term,
             leader,
@@ -218,12 +221,12 @@ mod tests {
         seen
     }
 
-    fn leads(mut seen: Seen, term: u64) -> Seen {
-        seen.leads = Some(term);
+    fn leads(mut seen: NodeView, term: u64) -> NodeView {
+        seen.leader_term = Some(term);
         seen
     }
 
-    fn applied(mut seen: Seen, id: LogId) -> Seen {
+    fn applied(mut seen: NodeView, id: LogId) -> NodeView {
         seen.applied = Some(id);
         seen
     }
@@ -259,7 +262,7 @@ mod tests {
 
     #[test]
     fn a_leader_that_drops_an_entry_is_found() {
-        let dropped = || Seen {
+        let dropped = || NodeView {
             truncated: vec![id(1, 5)],
             ..leads(seen(1, &[]), 2)
         };
@@ -274,13 +277,17 @@ mod tests {
         let ends_alike = [seen(1, &[id(1, 0), id(3, 1)]), seen(2, &[id(2, 0), id(3, 1)])];
         assert!(is_violated(invariant.check(&ends_alike)));
         let ends_otherwise = [seen(1, &[id(1, 0), id(3, 1)]), seen(2, &[id(1, 0), id(2, 1)])];
-        assert!(!is_violated(log_matching::LogMatching::default().check(&ends_otherwise)));
+        assert!(!is_violated(
+            log_matching::LogMatching::default().check(&ends_otherwise)
+        ));
     }
 
     #[test]
     fn a_leader_without_a_committed_entry_is_found() {
         let mut invariant = leader_completeness::LeaderCompleteness::default();
-        assert!(!is_violated(invariant.check(&[applied(seen(1, &[id(1, 0)]), id(1, 0))])));
+        assert!(!is_violated(
+            invariant.check(&[applied(seen(1, &[id(1, 0)]), id(1, 0))])
+        ));
         assert!(!is_violated(invariant.check(&[leads(seen(2, &[id(1, 0)]), 2)])));
         assert!(is_violated(invariant.check(&[leads(seen(3, &[id(2, 0)]), 3)])));
     }
@@ -300,9 +307,13 @@ mod tests {
     fn an_entry_that_is_applied_and_not_on_a_majority_of_disks_is_found() {
         let entry = id(1, 0);
         let one_disk = [applied(seen(1, &[entry]), entry), seen(2, &[]), seen(3, &[])];
-        assert!(is_violated(durable_majority::DurableMajority::default().check(&one_disk)));
+        assert!(is_violated(
+            durable_majority::DurableMajority::default().check(&one_disk)
+        ));
         let two_disks = [applied(seen(1, &[entry]), entry), seen(2, &[entry]), seen(3, &[])];
-        assert!(!is_violated(durable_majority::DurableMajority::default().check(&two_disks)));
+        assert!(!is_violated(
+            durable_majority::DurableMajority::default().check(&two_disks)
+        ));
     }
 
     #[test]

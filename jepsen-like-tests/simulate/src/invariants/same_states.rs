@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;
 
-use super::{Invariant, Seen};
+use super::{Invariant, NodeView};
 
 /// The number of steps between two checks. Hashing all states after every step would dominate the run time.
 const EVERY_STEPS: u64 = 50;
@@ -22,7 +22,7 @@ impl Invariant for SameStates {
         "the same log makes the same state (§2)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         self.steps += 1;
         if !self.steps.is_multiple_of(EVERY_STEPS) {
             return Ok(());

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use quorate_storage::log::LogId;
 
-use super::{Invariant, Seen};
+use super::{Invariant, NodeView};
 
 /// If a server has applied a log entry at a given index to its state machine, no other server will ever apply a
 /// different log entry for the same index.
@@ -17,11 +17,11 @@ impl Invariant for StateMachineSafety {
         "state machine safety (§5.4.3)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
             let Some(last) = node.applied else { continue };
             // A restarted node reapplies the entries that its state lost in the crash.
-            let from = match node.is_new {
+            let from = match node.has_restarted {
                 true => 0,
                 false => self.upto.get(&node.id).map_or(0, |upto| upto + 1),
             };

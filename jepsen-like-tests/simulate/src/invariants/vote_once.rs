@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use quorate_storage::log::Vote;
 
-use super::{Invariant, Seen};
+use super::{Invariant, NodeView};
 
 /// A server votes for at most one candidate in a term, and its term never decreases. This holds across crashes, because
 /// the server stores both before it responds. A term here is openraft's pair of term and leader (see
@@ -20,7 +20,7 @@ impl Invariant for VoteOnce {
         "one vote a term (§5.2)"
     }
 
-    fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
+    fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
             let Some(vote) = node.durable.vote else { continue };
             let before = self.votes.insert(node.id, vote);

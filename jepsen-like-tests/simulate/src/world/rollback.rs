@@ -10,7 +10,7 @@ use std::time::Duration;
 use quorate_storage::log::LogStore;
 use quorate_storage::state::StateStore;
 
-use super::{Due, Violation, World};
+use super::{ScheduledAction, Violation, World};
 use crate::disk::Disk;
 use crate::node::host;
 
@@ -24,11 +24,11 @@ impl World {
     pub(super) fn copy_disk(&mut self, node: u64) {
         self.crash(node, Some(Duration::ZERO));
         let copy = self.nodes[&node].disk().copy();
-        self.later(COPY_AGE, Due::PutBack { node, copy });
+        self.schedule(COPY_AGE, ScheduledAction::RestoreCopy { node, copy });
     }
 
     /// Starts the node on the copy, if all other members are running, reachable, and know that the copy is outdated.
-    pub(super) fn put_back(&mut self, node: u64, copy: Disk) {
+    pub(super) fn restore_copy(&mut self, node: u64, copy: Disk) {
         let members = self.members();
         let applied = copy.state.applied().expect("memory can be read").last;
         let (log, in_copy) = (copy.log.state(), copy.log.state().last.max(applied));
@@ -39,26 +39,26 @@ impl World {
                 confirmed.entry > in_copy && vote >= log.vote.map(|vote| (vote.term, vote.leader))
             })
         };
-        let is_calm = self.wanted.is_none() && self.broken.is_empty() && self.on_copy.is_none();
+        let is_calm = self.pending_add.is_none() && self.broken.is_empty() && self.on_copy.is_none();
         let all_run = members.contains(&node) && members.is_subset(&self.running);
         if !(is_calm && all_run && members.iter().filter(|other| **other != node).all(knows)) {
             return;
         }
         let _ = writeln!(self.trace, "{:?} node {node} starts on its copy", self.sim.elapsed());
         self.crash(node, None);
-        self.gone.insert(node);
+        self.retired.insert(node);
         self.nodes[&node].start_next_on(copy);
         self.sim.bounce(host(node));
         self.on_copy = Some((node, self.sim.elapsed() + REFUSED_WITHIN));
     }
 
     /// Checks that the node on the outdated copy exits in time, and then replaces it.
-    pub(super) fn await_refusal(&mut self) -> Result<(), Violation> {
+    pub(super) fn check_exit_on_copy(&mut self) -> Result<(), Violation> {
         let Some((node, deadline)) = self.on_copy else {
             return Ok(());
         };
         let violation = |what: String| Err(("a node on an older copy".to_owned(), format!("node {node}: {what}")));
-        match self.nodes[&node].take_ended() {
+        match self.nodes[&node].take_exit_reason() {
             None if self.sim.elapsed() < deadline => return Ok(()),
             None => return violation("it did not exit in time".to_owned()),
             Some(reason) if reason.contains("gone back in time") => {

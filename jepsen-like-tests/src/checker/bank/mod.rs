@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::operation::Outcome;
 use super::pairs::{Pair, pairs};
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const OPEN: &str = "bank.open";
@@ -47,16 +47,16 @@ impl Checker for Bank {
         "bank"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "every read shows the same total, and the final balances match the transfers that were applied"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["acknowledged transfers", "reads", "drained nodes"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let all = pairs(events, &["bank."])?;
         if all.is_empty() {
             return Ok(judgement);
@@ -67,7 +67,7 @@ impl Checker for Bank {
             match pair.f() {
                 TRANSFER => transfers.push(pair),
                 _ if pair.outcome() != Outcome::Done => {}
-                OPEN => first = Some(pair.asked::<Balances>()?),
+                OPEN => first = Some(pair.request_value::<Balances>()?),
                 READ => reads.push(pair),
                 DRAIN => drains.push(pair),
                 LEDGER => ledger = Some(pair.answered::<BTreeSet<String>>()?),
@@ -80,7 +80,7 @@ impl Checker for Bank {
             let (index, seen) = (read.index(), read.answered::<Balances>()?);
             let sum: i64 = seen.values().sum();
             if sum != total || !seen.keys().eq(first.keys()) {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "wrong total: event {index} sees {sum} in {seen:?}, not {total} in {} accounts",
                     first.len()
                 ));
@@ -93,7 +93,7 @@ impl Checker for Bank {
             for drain in &drains {
                 let (index, seen) = (drain.index(), drain.answered::<Balances>()?);
                 if seen != last {
-                    judgement.violation(format_args!(
+                    judgement.report_violation(format_args!(
                         "wrong balances: event {index} sees {seen:?}, but the ledger gives {last:?}"
                     ));
                 }
@@ -117,28 +117,28 @@ fn apply_ledger(
     mut balances: Balances,
     transfers: &[Pair],
     mut ledger: BTreeSet<String>,
-    judgement: &mut Judgement,
+    judgement: &mut Findings,
 ) -> Result<Balances> {
     for pair in transfers {
         let (index, name) = (pair.index(), pair.key()?);
         let is_made = ledger.remove(name);
         match (pair.outcome(), is_made) {
-            (Outcome::Done, false) => judgement.violation(format_args!(
+            (Outcome::Done, false) => judgement.report_violation(format_args!(
                 "lost: {name} of event {index} was acknowledged but is not in the ledger"
             )),
-            (Outcome::Refused, true) => judgement.violation(format_args!(
+            (Outcome::Refused, true) => judgement.report_violation(format_args!(
                 "refused but made: {name} of event {index} is in the ledger"
             )),
             _ => {}
         }
         if is_made {
-            let Transfer { from, to, amount } = pair.asked()?;
+            let Transfer { from, to, amount } = pair.request_value()?;
             *balances.entry(from).or_default() -= amount;
             *balances.entry(to).or_default() += amount;
         }
     }
     for name in ledger {
-        judgement.violation(format_args!("never asked for: {name} is in the ledger"));
+        judgement.report_violation(format_args!("never asked for: {name} is in the ledger"));
     }
     Ok(balances)
 }

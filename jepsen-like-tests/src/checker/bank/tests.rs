@@ -1,13 +1,13 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::Kind;
 
 /// Returns a history with two accounts of 10 each, and three transfers from a to b: `done` (3), `refused` (1) and
 /// `unknown` (2).
-fn bank() -> Script {
-    let mut script = Script::default();
+fn bank() -> HistoryBuilder {
+    let mut script = HistoryBuilder::default();
     script.begin(0, 0, OPEN, "bank").value(json!({ "a": 10, "b": 10 }));
     script.end(0, 0, Kind::Ok);
     for (name, amount, kind) in [
@@ -22,11 +22,11 @@ fn bank() -> Script {
     script
 }
 
-fn see(script: &mut Script, f: &str, value: Value) {
+fn see(script: &mut HistoryBuilder, f: &str, value: Value) {
     script.begin(0, 0, f, "bank").end(0, 0, Kind::Ok).value(value);
 }
 
-fn ending(ledger: &[&str], a: i64, b: i64) -> Script {
+fn ending(ledger: &[&str], a: i64, b: i64) -> HistoryBuilder {
     let mut script = bank();
     see(&mut script, DRAIN, json!({ "a": a, "b": b }));
     see(&mut script, LEDGER, json!(ledger));
@@ -47,10 +47,10 @@ fn a_read_of_half_a_transfer_or_without_an_account_is_found() {
     for seen in [json!({ "a": 7, "b": 10 }), json!({ "b": 20 })] {
         let mut script = bank();
         see(&mut script, READ, seen);
-        assert_eq!(script.found_by(&Bank), ["wrong total"]);
+        assert_eq!(script.violation_kinds(&Bank), ["wrong total"]);
     }
     assert_eq!(
-        ending(&["done"], 7, 10).found_by(&Bank),
+        ending(&["done"], 7, 10).violation_kinds(&Bank),
         ["wrong total", "wrong balances"]
     );
 }
@@ -65,7 +65,7 @@ fn the_ledger_reveals_errors_that_keep_the_total() {
         (ending(&["done"], 4, 16), "wrong balances"),
         (ending(&["done"], 5, 15), "wrong balances"),
     ] {
-        assert_eq!(script.found_by(&Bank), [found]);
+        assert_eq!(script.violation_kinds(&Bank), [found]);
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 
 use super::{ACK, DELIVER, Delivery, NACK};
-use crate::checker::Judgement;
+use crate::checker::Findings;
 use crate::checker::operation::Outcome;
 use crate::checker::pairs::Pair;
 
@@ -30,19 +30,19 @@ struct Replies<'a> {
 }
 
 /// Checks all batches. Returns the number of redeliveries (deliveries with an attempt above 1).
-pub(super) fn check(all: &[Pair], judgement: &mut Judgement) -> Result<u64> {
+pub(super) fn check(all: &[Pair], judgement: &mut Findings) -> Result<u64> {
     let mut rooms: BTreeMap<String, Vec<Batch>> = BTreeMap::new();
     let mut replies = Replies::default();
     let (mut ids, mut redeliveries) = (BTreeSet::new(), 0);
     for pair in all {
         match pair.f() {
             DELIVER if pair.outcome() == Outcome::Done => {
-                let visibility_ns = pair.asked::<u64>()?.saturating_sub(ROUNDING_MS) * NS_PER_MS;
+                let visibility_ns = pair.request_value::<u64>()?.saturating_sub(ROUNDING_MS) * NS_PER_MS;
                 let mut by_room: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
                 for delivery in pair.answered::<Vec<Delivery>>()? {
                     if !ids.insert(delivery.id.clone()) {
                         let (index, id) = (pair.index(), &delivery.id);
-                        judgement.violation(format_args!("id used twice: event {index} gets {id} again"));
+                        judgement.report_violation(format_args!("id used twice: event {index} gets {id} again"));
                     }
                     redeliveries += u64::from(delivery.attempt > 1);
                     by_room.entry(delivery.room.clone()).or_default().push(delivery);
@@ -61,7 +61,7 @@ pub(super) fn check(all: &[Pair], judgement: &mut Judgement) -> Result<u64> {
                 } else {
                     &mut replies.nacks
                 };
-                for id in pair.asked::<Vec<String>>()? {
+                for id in pair.request_value::<Vec<String>>()? {
                     first.entry(id).or_insert(*pair);
                 }
             }
@@ -76,7 +76,7 @@ pub(super) fn check(all: &[Pair], judgement: &mut Judgement) -> Result<u64> {
 }
 
 /// Checks that only one member at a time holds a batch of the room. `batches` is ordered by request time.
-fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Judgement) {
+fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Findings) {
     for (place, batch) in batches.iter().enumerate() {
         let ids = || batch.deliveries.iter().map(|delivery| &delivery.id);
         let all_acked = ids().map(|id| begun_ns(replies.acks.get(id))).max();
@@ -86,7 +86,7 @@ fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &m
         let later = batches[place + 1..].iter().map(|other| other.asked);
         for other in later.take_while(|other| other.invoke_ns() < held_until) {
             if other.invoke_ns() > batch.asked.complete_ns() && other.complete_ns() < held_until {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "two holders: event {} gets a batch of {room} while event {} still holds one",
                     other.index(),
                     batch.asked.index()
@@ -98,7 +98,7 @@ fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &m
 
 /// Checks that each batch continues after an acknowledged message. Also checks that a message is redelivered only with
 /// a higher attempt, and never after it was acknowledged.
-fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Judgement) {
+fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Findings) {
     let mut by_seq: BTreeMap<u64, Vec<(&Batch, &Delivery)>> = BTreeMap::new();
     for batch in batches {
         for delivery in &batch.deliveries {
@@ -112,7 +112,7 @@ fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &
         let follows = first == 1 || acks_before.map(begun_ns).any(|ns| ns <= batch.asked.complete_ns());
         if !follows || !batch.deliveries.windows(2).all(|two| two[0].seq + 1 == two[1].seq) {
             let seqs: Vec<u64> = batch.deliveries.iter().map(|delivery| delivery.seq).collect();
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "skipped: event {index} gets {seqs:?} of {room}, which do not follow what was acknowledged"
             ));
         }
@@ -122,7 +122,7 @@ fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &
             for (earlier, before) in deliveries_of(seq).filter(|(other, _)| is_earlier(other)) {
                 let earlier_index = earlier.asked.index();
                 if delivery.attempt <= before.attempt {
-                    judgement.violation(format_args!(
+                    judgement.report_violation(format_args!(
                         "wrong attempt: event {index} gets {seq} of {room} as attempt {}, after event {earlier_index} got it as {}",
                         delivery.attempt, before.attempt
                     ));
@@ -131,7 +131,7 @@ fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &
                 let in_time = earlier.visible_until_ns.min(batch.asked.invoke_ns());
                 let ack = replies.acks.get(&before.id);
                 if ack.is_some_and(|ack| ack.outcome() == Outcome::Done && ack.complete_ns() < in_time) {
-                    judgement.violation(format_args!(
+                    judgement.report_violation(format_args!(
                         "acknowledgement lost: event {index} gets {seq} of {room}, which was acknowledged after event {earlier_index}"
                     ));
                 }

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use super::operation::Outcome;
 use super::pairs::{Pair, pairs};
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const SEND: &str = "consumer.send";
@@ -68,11 +68,11 @@ impl Checker for Consumers {
         "consumers"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a group and a hook get every acknowledged message, in order for each room, and redeliveries are counted"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &[
             "acknowledged sends",
             "redeliveries",
@@ -81,8 +81,8 @@ impl Checker for Consumers {
         ]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let all = pairs(events, &["consumer.", "hook."])?;
         let mut sends = Sends::default();
         let (mut group, mut hook) = (Handled::by("the group"), Handled::by("the hook"));
@@ -94,19 +94,19 @@ impl Checker for Consumers {
             match pair.f() {
                 SEND => sends.add(pair)?,
                 PROCESS => {
-                    for delivery in pair.asked::<Vec<Delivery>>()? {
+                    for delivery in pair.request_value::<Vec<Delivery>>()? {
                         group.check_delivery(index, &delivery, &mut sends, &mut judgement);
                         group.add(delivery);
                     }
                 }
                 HOOK => {
-                    let delivery: Delivery = pair.asked()?;
+                    let delivery: Delivery = pair.request_value()?;
                     hook.check_delivery(index, &delivery, &mut sends, &mut judgement);
                     let (id, message) = (&delivery.id, delivery.message());
                     if webhook_ids.entry(message.clone()).or_insert_with(|| id.clone()) != id
                         || *webhook_messages.entry(id.clone()).or_insert_with(|| message.clone()) != message
                     {
-                        judgement.violation(format_args!(
+                        judgement.report_violation(format_args!(
                             "wrong webhook-id: event {index} has {id} for {message:?}, unlike an earlier request"
                         ));
                     }
@@ -127,12 +127,14 @@ impl Checker for Consumers {
             hook.check_complete(&sends, &mut judgement);
             // The group's count may be higher, because it includes deliveries whose response was lost.
             if redelivered < redeliveries {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "not counted: members got {redeliveries} redeliveries, and the group counts {redelivered}"
                 ));
             }
             if dead > 0 {
-                judgement.violation(format_args!("dead letters: {dead}, although no change reached the attempt limit"));
+                judgement.report_violation(format_args!(
+                    "dead letters: {dead}, although no change reached the attempt limit"
+                ));
             }
         }
         judgement.counts.extend([
@@ -169,7 +171,7 @@ impl Sends {
         };
         self.acknowledged
             .extend(seq.map(|seq| (send.index(), (room.clone(), seq))));
-        self.seqs.insert((room, send.asked()?), seq);
+        self.seqs.insert((room, send.request_value()?), seq);
         Ok(())
     }
 
@@ -196,15 +198,15 @@ impl Handled {
         }
     }
 
-    fn check_delivery(&self, index: u64, delivery: &Delivery, sends: &mut Sends, judgement: &mut Judgement) {
+    fn check_delivery(&self, index: u64, delivery: &Delivery, sends: &mut Sends, judgement: &mut Findings) {
         let (who, Delivery { room, seq, text, .. }) = (self.who, delivery);
         if !sends.matches_send(delivery) {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "not sent: {who} gets {text:?} as {seq} of {room} in event {index}"
             ));
         }
         if *seq > 1 && !self.messages.contains(&(room.clone(), seq - 1)) {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "out of order: {who} gets {seq} of {room} in event {index}, before handling the previous message"
             ));
         }
@@ -214,11 +216,11 @@ impl Handled {
         self.repeated += u64::from(!self.messages.insert((delivery.room, delivery.seq)));
     }
 
-    fn check_complete(&self, sends: &Sends, judgement: &mut Judgement) {
+    fn check_complete(&self, sends: &Sends, judgement: &mut Findings) {
         for (index, message) in &sends.acknowledged {
             if !self.messages.contains(message) {
                 let (who, (room, seq)) = (self.who, message);
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "never handled: {who} lacks {seq} of {room}, which event {index} sent"
                 ));
             }

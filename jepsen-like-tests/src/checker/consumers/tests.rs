@@ -1,7 +1,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::Kind;
 
 const VISIBILITY_MS: u64 = 100;
@@ -9,7 +9,7 @@ const VISIBILITY_MS: u64 = 100;
 /// Builds a history in which each operation takes 1 ms and the next starts 1 ms later.
 #[derive(Default)]
 struct Scenario {
-    script: Script,
+    script: HistoryBuilder,
     now_ms: u64,
 }
 
@@ -32,7 +32,7 @@ impl Scenario {
         scenario
     }
 
-    fn add(&mut self, f: &str, asked: impl Into<Value>, kind: Kind) -> &mut Script {
+    fn add(&mut self, f: &str, asked: impl Into<Value>, kind: Kind) -> &mut HistoryBuilder {
         self.now_ms += 2;
         let (process, ns) = (self.now_ms, self.now_ms * 1_000_000);
         self.script.begin(process, ns, f, "r").value(asked);
@@ -77,7 +77,7 @@ impl Scenario {
     }
 
     fn found(&self) -> Vec<String> {
-        self.script.found_by(&Consumers)
+        self.script.violation_kinds(&Consumers)
     }
 }
 
@@ -131,7 +131,10 @@ fn a_message_that_overtakes_another_is_found() {
 
     let mut scenario = Scenario::new();
     scenario.add(SEND, "m4", Kind::Info);
-    assert_eq!(scenario.hook(3, Kind::Fail).hook(4, Kind::Fail).found(), ["out of order"]);
+    assert_eq!(
+        scenario.hook(3, Kind::Fail).hook(4, Kind::Fail).found(),
+        ["out of order"]
+    );
 }
 
 #[test]

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 /// The fields of a message, a feed event or an overview's room that the checker uses.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Told {
+pub struct FeedItem {
     /// The event type. Empty for a message or a room.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub event: String,
@@ -40,12 +40,12 @@ pub struct Told {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unread: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_message: Option<Box<Told>>,
+    pub last_message: Option<Box<FeedItem>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub summary: Option<Box<Told>>,
+    pub summary: Option<Box<FeedItem>>,
 }
 
-impl Told {
+impl FeedItem {
     /// Returns whether the message mentions `user`. A user's own messages do not count.
     pub(super) fn mentions_user(&self, user: &str) -> bool {
         if self.sender.as_deref() == Some(user) {
@@ -63,7 +63,7 @@ impl Told {
 
 /// A user's rooms, as reconstructed from the overview and the feed.
 #[derive(Debug)]
-pub struct Fold {
+pub struct FeedState {
     user: String,
     rooms: BTreeMap<String, Room>,
     /// The rev at which the user left each room. Events up to that rev may still be redelivered.
@@ -84,7 +84,7 @@ struct Room {
 }
 
 impl Room {
-    fn new(summary: Told) -> Self {
+    fn new(summary: FeedItem) -> Self {
         Self {
             read: summary.read.unwrap_or_default(),
             unread: summary.unread.unwrap_or_default(),
@@ -95,11 +95,15 @@ impl Room {
         }
     }
 
-    fn take_message(&mut self, user: &str, message: Told) -> Result<()> {
+    fn take_message(&mut self, user: &str, message: FeedItem) -> Result<()> {
         let seq = message.seq.context("a message without seq")?;
         let count = message.count.unwrap_or_default();
         if seq > self.last_seq {
-            ensure!(seq == self.last_seq + 1, "message {seq} arrived directly after {}", self.last_seq);
+            ensure!(
+                seq == self.last_seq + 1,
+                "message {seq} arrived directly after {}",
+                self.last_seq
+            );
             let counts = count > self.count;
             if counts && message.sender.as_deref() == Some(user) {
                 (self.read, self.unread, self.mentions) = (seq, 0, 0);
@@ -115,9 +119,9 @@ impl Room {
     }
 }
 
-impl Fold {
-    pub fn new(user: &str, overview: Vec<Told>) -> Self {
-        let room = |summary: Told| Some((summary.room.clone()?, Room::new(summary)));
+impl FeedState {
+    pub fn new(user: &str, overview: Vec<FeedItem>) -> Self {
+        let room = |summary: FeedItem| Some((summary.room.clone()?, Room::new(summary)));
         Self {
             user: user.to_owned(),
             rooms: overview.into_iter().filter_map(room).collect(),
@@ -126,7 +130,7 @@ impl Fold {
     }
 
     /// Applies a feed event. Fails if, according to the manual, the event cannot occur in the current state.
-    pub fn take(&mut self, event: Told) -> Result<()> {
+    pub fn take(&mut self, event: FeedItem) -> Result<()> {
         let Some(name) = event.room.clone() else { return Ok(()) };
         if let Some(summary) = event.summary {
             self.rooms.insert(name, Room::new(*summary));
@@ -171,7 +175,7 @@ impl Fold {
     }
 
     /// Returns the differences between this state and the server's final overview and messages.
-    pub(super) fn differences(&self, shown: &[Told], messages: &BTreeMap<&str, Vec<Told>>) -> Vec<String> {
+    pub(super) fn differences(&self, shown: &[FeedItem], messages: &BTreeMap<&str, Vec<FeedItem>>) -> Vec<String> {
         let mut found = Vec::new();
         let is_shown = |name: &String| shown.iter().any(|room| room.room.as_ref() == Some(name));
         let left = self.rooms.keys().filter(|name| !is_shown(name));

@@ -1,7 +1,7 @@
 //! The feed checker. It verifies that a client that follows a user feed reaches the state that the API's reads return,
 //! and that a user gets no events from a room while banned from it.
 //!
-//! Each user has one client, whose overviews and events are [folded](Fold) into a state as the manual recommends. At
+//! Each user has one client, whose overviews and events are [folded](FeedState) into a state as the manual recommends. At
 //! the end, that state must match the overview, and the overview's unread counts must match the messages in the rooms.
 //!
 //! | `f` | `key` | beginning | end |
@@ -21,15 +21,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
 
-pub use self::fold::{Fold, Told};
+pub use self::fold::{FeedItem, FeedState};
 use super::operation::Outcome;
 use super::pairs::pairs;
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
-pub const LOOK: &str = "feed.look";
+pub const OVERVIEW: &str = "feed.look";
 pub const READ: &str = "feed.read";
-pub const SEEN: &str = "feed.seen";
+pub const RECEIPT: &str = "feed.seen";
 pub const BAN: &str = "feed.ban";
 pub const DRAIN_ROOMS: &str = "feed.rooms.drain";
 pub const DRAIN: &str = "feed.drain";
@@ -56,7 +56,7 @@ struct Facts<'a> {
     /// For each user and room, the seqs of the read receipts that may have been applied, and whether each was
     /// acknowledged.
     receipts: BTreeMap<(String, &'a str), BTreeMap<u64, bool>>,
-    rooms: BTreeMap<&'a str, Vec<Told>>,
+    rooms: BTreeMap<&'a str, Vec<FeedItem>>,
 }
 
 impl Checker for Feeds {
@@ -64,61 +64,61 @@ impl Checker for Feeds {
         "feeds"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a feed leads to the same rooms and unread counts as direct reads, and omits rooms the user is banned from"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["users", "events", "unread messages", "bans"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let pairs = pairs(events, &[PREFIX])?;
         let (mut bans, mut facts) = (Vec::new(), Facts::default());
         for pair in &pairs {
             let is_done = pair.outcome() == Outcome::Done;
             match pair.f() {
                 BAN if is_done => bans.push(Ban {
-                    user: pair.asked()?,
+                    user: pair.request_value()?,
                     room: pair.key()?,
                     revs: pair.answered()?,
                     index: pair.index(),
                 }),
-                SEEN if pair.outcome() != Outcome::Refused => {
-                    let seq = pair.begun.seq.context("a receipt without its seq")?;
-                    let of_user = facts.receipts.entry((pair.asked()?, pair.key()?)).or_default();
+                RECEIPT if pair.outcome() != Outcome::Refused => {
+                    let seq = pair.start.seq.context("a receipt without its seq")?;
+                    let of_user = facts.receipts.entry((pair.request_value()?, pair.key()?)).or_default();
                     *of_user.entry(seq).or_default() |= is_done;
                 }
                 DRAIN if is_done => {
                     facts.rooms.insert(pair.key()?, pair.answered()?);
                 }
-                LOOK | READ | BAN | SEEN | DRAIN | DRAIN_ROOMS => {}
+                OVERVIEW | READ | BAN | RECEIPT | DRAIN | DRAIN_ROOMS => {}
                 other => bail!("event {}: unknown operation {other}", pair.index()),
             }
         }
-        let mut folds: BTreeMap<&str, Fold> = BTreeMap::new();
+        let mut folds: BTreeMap<&str, FeedState> = BTreeMap::new();
         let (mut users, mut unread, mut told) = (BTreeSet::new(), 0, 0);
         for pair in pairs.iter().filter(|pair| pair.outcome() == Outcome::Done) {
             let index = pair.index();
             match pair.f() {
-                LOOK => {
+                OVERVIEW => {
                     let user = pair.key()?;
-                    folds.insert(user, Fold::new(user, pair.answered()?));
+                    folds.insert(user, FeedState::new(user, pair.answered()?));
                 }
                 READ => {
                     let user = pair.key()?;
                     let fold = folds.get_mut(user).context("a feed without an overview")?;
-                    for event in pair.answered::<Vec<Told>>()? {
+                    for event in pair.answered::<Vec<FeedItem>>()? {
                         told += 1;
                         if let Some(ban) = bans.iter().find(|ban| ban.forbids(user, &event)) {
-                            judgement.violation(format_args!(
+                            judgement.report_violation(format_args!(
                                 "told of a ban's room: {user} was banned from {} by event {}, but received {event:?} in event {index}",
                                 ban.room, ban.index
                             ));
                         }
                         if let Err(error) = fold.take(event) {
-                            judgement.violation(format_args!(
+                            judgement.report_violation(format_args!(
                                 "no such event can come: {user}, in event {index}: {error:#}"
                             ));
                         }
@@ -126,15 +126,17 @@ impl Checker for Feeds {
                 }
                 DRAIN_ROOMS => {
                     let user = pair.key()?;
-                    let shown: Vec<Told> = pair.answered()?;
+                    let shown: Vec<FeedItem> = pair.answered()?;
                     users.insert(user);
                     unread += shown.iter().map(|room| room.unread.unwrap_or_default()).sum::<u64>();
                     for what in facts.differences(user, &shown)? {
-                        judgement.violation(format_args!("not what the room says: {user}, in event {index}: {what}"));
+                        judgement
+                            .report_violation(format_args!("not what the room says: {user}, in event {index}: {what}"));
                     }
                     let Some(fold) = folds.get(user) else { continue };
                     for what in fold.differences(&shown, &facts.rooms) {
-                        judgement.violation(format_args!("not what the feed told: {user}, in event {index}: {what}"));
+                        judgement
+                            .report_violation(format_args!("not what the feed told: {user}, in event {index}: {what}"));
                     }
                 }
                 _ => {}
@@ -150,7 +152,7 @@ impl Checker for Feeds {
 
 impl Ban<'_> {
     /// Returns whether the ban forbids delivering this event to `user`. `left` and `invitation` events are allowed.
-    fn forbids(&self, user: &str, event: &Told) -> bool {
+    fn forbids(&self, user: &str, event: &FeedItem) -> bool {
         let of_room =
             event.room.as_deref() == Some(self.room) && !matches!(event.event.as_str(), "left" | "invitation");
         let rev = event.rev.unwrap_or_default();
@@ -160,7 +162,7 @@ impl Ban<'_> {
 
 impl Facts<'_> {
     /// Returns the ways in which the user's overview contradicts the rooms' messages or the user's read receipts.
-    fn differences(&self, user: &str, shown: &[Told]) -> Result<Vec<String>> {
+    fn differences(&self, user: &str, shown: &[FeedItem]) -> Result<Vec<String>> {
         let mut found = Vec::new();
         for summary in shown {
             let name = summary.room.as_deref().context("a summary without its room")?;
@@ -169,7 +171,7 @@ impl Facts<'_> {
                 .get(name)
                 .with_context(|| format!("{name} was not drained"))?;
             let read = summary.read.unwrap_or_default();
-            let own = |message: &&Told| message.thread.is_none() && message.sender.as_deref() == Some(user);
+            let own = |message: &&FeedItem| message.thread.is_none() && message.sender.as_deref() == Some(user);
             let own = messages.iter().filter(own).filter_map(|message| message.seq);
             let receipts = self.receipts.get(&(user.to_owned(), name));
             let mut may: BTreeMap<u64, bool> = receipts.cloned().unwrap_or_default();

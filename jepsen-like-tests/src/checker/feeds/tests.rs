@@ -1,11 +1,11 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::Kind;
 
 /// Adds one successful operation.
-fn done(script: &mut Script, f: &str, key: &str, asked: Value, answered: Value) {
+fn done(script: &mut HistoryBuilder, f: &str, key: &str, asked: Value, answered: Value) {
     let time = script.events().len() as u64;
     script
         .begin(1, time, f, key)
@@ -25,9 +25,9 @@ fn message(seq: u64, sender: &str, mentions: &[&str]) -> Value {
 }
 
 /// Returns a history in which Ann follows the feed while Bob sends messages, mentions Ann and edits a message.
-fn followed(events: Vec<Value>, last: Value) -> Script {
-    let mut script = Script::default();
-    done(&mut script, LOOK, "ann", Value::Null, json!([summary(0, 0, 0, 0)]));
+fn followed(events: Vec<Value>, last: Value) -> HistoryBuilder {
+    let mut script = HistoryBuilder::default();
+    done(&mut script, OVERVIEW, "ann", Value::Null, json!([summary(0, 0, 0, 0)]));
     done(&mut script, READ, "ann", Value::Null, json!(events));
     let mut messages = vec![
         message(1, "ann", &[]),
@@ -51,7 +51,7 @@ fn events() -> Vec<Value> {
 }
 
 /// Returns the kind of each violation: the text before the colon.
-fn violations(script: &Script) -> Vec<String> {
+fn violations(script: &HistoryBuilder) -> Vec<String> {
     let judgement = Feeds.check(&script.events()).expect("the history is well-formed");
     let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
     judgement.violations.iter().map(kind).collect()

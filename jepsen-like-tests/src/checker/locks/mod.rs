@@ -17,11 +17,11 @@
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
 //! | `lock.acquire` | lock | `value`: [`Acquire`] | `ok`: `value`: [`Granted`]; `fail`: the attempt is over; `info`: unknown, or cancelled by closing the connection |
-//! | `lock.renew`, `lock.release` | lock | `value`: [`Under`] | `ok`; `fail` with `value` `"lost"`: the lock is lost; `fail` without `value`: not applied |
+//! | `lock.renew`, `lock.release` | lock | `value`: [`TokenRequest`] | `ok`; `fail` with `value` `"lost"`: the lock is lost; `fail` without `value`: not applied |
 //! | `counter.add` | counter | see [`super::updates`] | `ok` also has the write's `rev`, if known; `fail` with `value` `"lost"` |
-//! | `lock.look` | lock | | `ok`: `value`: [`Seen`], linearizable |
+//! | `lock.look` | lock | | `ok`: `value`: [`LockState`], linearizable |
 //! | `lock.drain` | lock | | `ok`: the lock could be acquired at the end of the run; `fail`: it could not |
-//! | `fence.write` | lock | `value`: [`Under`] | `ok`: an external resource accepted the token, and `seq` numbers the accepted writes; `fail`: it had seen a greater token |
+//! | `fence.write` | lock | `value`: [`TokenRequest`] | `ok`: an external resource accepted the token, and `seq` numbers the accepted writes; `fail`: it had seen a greater token |
 
 mod fences;
 mod operations;
@@ -34,13 +34,13 @@ mod tests;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const ACQUIRE: &str = "lock.acquire";
 pub const RENEW: &str = "lock.renew";
 pub const RELEASE: &str = "lock.release";
-pub const LOOK: &str = "lock.look";
+pub const READ: &str = "lock.look";
 pub const DRAIN: &str = "lock.drain";
 pub const FENCE: &str = "fence.write";
 /// The `value` of a failed operation whose token does not hold the lock.
@@ -62,7 +62,7 @@ pub struct Granted {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Under {
+pub struct TokenRequest {
     pub token: u64,
     /// The ttl that a renewal asks for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -71,7 +71,7 @@ pub struct Under {
 
 /// The result of reading a lock.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct LockState {
     pub holder: Option<Holder>,
     /// Owners in the order in which they will be served.
     pub queue: Vec<String>,
@@ -92,16 +92,16 @@ impl Checker for LockChecker {
         "locks"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a lock has one holder at a time for the whole ttl, tokens only grow, and waiters are served once and in order"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["grants"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let locks = operations::locks(events)?;
         for (name, lock) in &locks {
             let ends = order::check(name, lock, &mut judgement);

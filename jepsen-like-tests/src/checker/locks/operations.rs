@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
-use super::{ACQUIRE, Acquire, DRAIN, FENCE, Granted, LOOK, LOST, RELEASE, RENEW, Seen, Under};
-use crate::checker::Judgement;
+use super::{ACQUIRE, Acquire, DRAIN, FENCE, Granted, LOST, LockState, READ, RELEASE, RENEW, TokenRequest};
+use crate::checker::Findings;
 use crate::checker::operation::Outcome;
 use crate::checker::pairs::{Pair, pairs};
 use crate::checker::updates::{ADD, Addition};
@@ -33,13 +33,13 @@ impl Span {
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub(super) span: Span,
-    pub(super) asked: Acquire,
+    pub(super) request: Acquire,
     pub(super) outcome: Outcome,
     pub(super) granted: Option<Granted>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Deed {
+pub(super) enum Action {
     /// A renewal, with the requested ttl. `None` keeps the previous ttl.
     Renew(Option<u64>),
     Release,
@@ -51,7 +51,7 @@ pub(super) enum Deed {
 
 /// The outcome of an operation under a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Came {
+pub(super) enum UseOutcome {
     Done,
     /// Rejected because the token is stale.
     Lost,
@@ -61,18 +61,18 @@ pub(super) enum Came {
 
 /// An operation performed under a token.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Use {
+pub(super) struct TokenUse {
     pub(super) span: Span,
     pub(super) token: u64,
-    pub(super) deed: Deed,
-    pub(super) result: Came,
+    pub(super) action: Action,
+    pub(super) result: UseOutcome,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Lock {
     pub(super) attempts: Vec<Attempt>,
-    pub(super) uses: Vec<Use>,
-    pub(super) looks: Vec<(Span, Seen)>,
+    pub(super) uses: Vec<TokenUse>,
+    pub(super) reads: Vec<(Span, LockState)>,
     /// The event indexes of failed attempts to acquire the lock at the end of the run.
     pub(super) stuck: Vec<u64>,
 }
@@ -89,43 +89,43 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
     let (span, outcome) = (Span::of(pair), pair.outcome());
     let is_lost = || pair.end.and_then(|end| end.value.as_ref()).and_then(Value::as_str) == Some(LOST);
     let result = match outcome {
-        Outcome::Done => Came::Done,
-        Outcome::Refused if is_lost() => Came::Lost,
-        Outcome::Refused => Came::NotDone,
-        Outcome::Unknown => Came::Unknown,
+        Outcome::Done => UseOutcome::Done,
+        Outcome::Refused if is_lost() => UseOutcome::Lost,
+        Outcome::Refused => UseOutcome::NotDone,
+        Outcome::Unknown => UseOutcome::Unknown,
     };
     let (name, under, deed) = match pair.f() {
         ADD => {
-            let Addition { lock, token, is_fenced } = pair.asked()?;
+            let Addition { lock, token, is_fenced } = pair.request_value()?;
             if !is_fenced {
                 return Ok(());
             }
             let rev = pair.end.and_then(|end| end.rev);
-            (lock, Under { token, ttl_ms: None }, Deed::Write(rev))
+            (lock, TokenRequest { token, ttl_ms: None }, Action::Write(rev))
         }
         RENEW => {
-            let under: Under = pair.asked()?;
-            (pair.key()?.to_owned(), under, Deed::Renew(under.ttl_ms))
+            let under: TokenRequest = pair.request_value()?;
+            (pair.key()?.to_owned(), under, Action::Renew(under.ttl_ms))
         }
-        RELEASE => (pair.key()?.to_owned(), pair.asked()?, Deed::Release),
+        RELEASE => (pair.key()?.to_owned(), pair.request_value()?, Action::Release),
         FENCE => {
             let seq = pair.end.and_then(|end| end.seq);
             let seq = (outcome == Outcome::Done)
                 .then(|| seq.context("an accepted fence write has no seq"))
                 .transpose()?;
-            let deed = Deed::Fence(seq);
+            let deed = Action::Fence(seq);
             // The resource rejects a write only if its token is stale.
             let result = if outcome == Outcome::Refused {
-                Came::Lost
+                UseOutcome::Lost
             } else {
                 result
             };
-            let under: Under = pair.asked()?;
+            let under: TokenRequest = pair.request_value()?;
             let lock = locks.entry(pair.key()?.to_owned()).or_default();
-            lock.uses.push(Use {
+            lock.uses.push(TokenUse {
                 span,
                 token: under.token,
-                deed,
+                action: deed,
                 result,
             });
             return Ok(());
@@ -135,16 +135,16 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
             let lock = locks.entry(pair.key()?.to_owned()).or_default();
             lock.attempts.push(Attempt {
                 span,
-                asked: pair.asked()?,
+                request: pair.request_value()?,
                 outcome,
                 granted,
             });
             return Ok(());
         }
-        LOOK => {
+        READ => {
             let lock = locks.entry(pair.key()?.to_owned()).or_default();
             if outcome == Outcome::Done {
-                lock.looks.push((span, pair.answered()?));
+                lock.reads.push((span, pair.answered()?));
             }
             return Ok(());
         }
@@ -158,16 +158,16 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
         other => bail!("unknown operation {other}"),
     };
     let lock = locks.entry(name).or_default();
-    lock.uses.push(Use {
+    lock.uses.push(TokenUse {
         span,
         token: under.token,
-        deed,
+        action: deed,
         result,
     });
     Ok(())
 }
 
-pub(super) fn count(locks: &BTreeMap<String, Lock>, judgement: &mut Judgement) {
+pub(super) fn count(locks: &BTreeMap<String, Lock>, judgement: &mut Findings) {
     let mut add = |what, more: usize| *judgement.counts.entry(what).or_default() += more as u64;
     add("locks", locks.len());
     // Report this count even if it is zero, which shows that there was nothing to check.
@@ -179,33 +179,39 @@ pub(super) fn count(locks: &BTreeMap<String, Lock>, judgement: &mut Judgement) {
                 .filter(|attempt| attempt.outcome == outcome)
                 .count()
         };
-        let uses = |which: fn(&Deed) -> bool, result| {
+        let uses = |which: fn(&Action) -> bool, result| {
             lock.uses
                 .iter()
-                .filter(|used| which(&used.deed) && used.result == result)
+                .filter(|used| which(&used.action) && used.result == result)
                 .count()
         };
         add("grants", attempts(Outcome::Done));
         add("attempts that came to nothing", attempts(Outcome::Refused));
         add("attempts unknown or cancelled", attempts(Outcome::Unknown));
-        add("renewals", uses(|deed| matches!(deed, Deed::Renew(_)), Came::Done));
-        add("releases", uses(|deed| matches!(deed, Deed::Release), Came::Done));
+        add(
+            "renewals",
+            uses(|deed| matches!(deed, Action::Renew(_)), UseOutcome::Done),
+        );
+        add(
+            "releases",
+            uses(|deed| matches!(deed, Action::Release), UseOutcome::Done),
+        );
         add(
             "guarded writes",
-            uses(|deed| matches!(deed, Deed::Write(_)), Came::Done),
+            uses(|deed| matches!(deed, Action::Write(_)), UseOutcome::Done),
         );
         add(
             "guarded writes that were too late",
-            uses(|deed| matches!(deed, Deed::Write(_)), Came::Lost),
+            uses(|deed| matches!(deed, Action::Write(_)), UseOutcome::Lost),
         );
         add(
             "writes that a fence accepted",
-            uses(|deed| matches!(deed, Deed::Fence(_)), Came::Done),
+            uses(|deed| matches!(deed, Action::Fence(_)), UseOutcome::Done),
         );
         add(
             "writes that a fence refused",
-            uses(|deed| matches!(deed, Deed::Fence(_)), Came::Lost),
+            uses(|deed| matches!(deed, Action::Fence(_)), UseOutcome::Lost),
         );
-        add("looks", lock.looks.len());
+        add("looks", lock.reads.len());
     }
 }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::operations::{Came, Deed, Lock, Span};
-use crate::checker::Judgement;
+use super::operations::{Action, Lock, Span, UseOutcome};
+use crate::checker::Findings;
 
 /// The tolerance for rounding. The store counts whole milliseconds, both at the grant and at the expiry.
 const ROUNDING_NS: u64 = 2_000_000;
@@ -11,7 +11,7 @@ const MS: u64 = 1_000_000;
 const READ_OF_HELD_LOCK: &str = "a read of the held lock";
 
 /// The earliest time at which each token's hold can have ended.
-pub(super) type Ends = HashMap<u64, u64>;
+pub(super) type EarliestEnds = HashMap<u64, u64>;
 
 /// The phases of a token's life, in the order in which its operations take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,9 +79,9 @@ impl Hold {
 }
 
 /// Checks one lock. Returns the earliest possible end of each hold.
-pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends {
+pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Findings) -> EarliestEnds {
     let holds = holds(lock);
-    let mut ends = Ends::new();
+    let mut ends = EarliestEnds::new();
     // The earliest time at which the next operation can take effect, and the reason.
     let (mut moment, mut because) = (0, String::new());
     // The earliest time at which the next change can have been proposed, which is when its ttl starts. Earlier changes
@@ -135,7 +135,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
                 Phase::Release => "released too early",
                 Phase::Free => "seen free too early",
             };
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "{kind}: {what} of {name} under token {token}, event {}, ended {} ms too early: {because}",
                 span.index,
                 (moment - span.complete_ns).div_ceil(MS)
@@ -154,7 +154,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
     check_lost(name, lock, &ends, judgement);
     check_revs(name, lock, judgement);
     for index in &lock.stuck {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "stuck: event {index} could not acquire {name} after all faults were healed"
         ));
     }
@@ -178,16 +178,16 @@ fn ordered(lock: &Lock) -> Vec<Ordered> {
             place(granted.token, Phase::Grant, attempt.span, "the grant");
         }
     }
-    for used in lock.uses.iter().filter(|used| used.result == Came::Done) {
-        match used.deed {
-            Deed::Renew(_) => place(used.token, Phase::Held, used.span, "a renewal"),
-            Deed::Write(_) => place(used.token, Phase::Held, used.span, "a guarded write"),
-            Deed::Release => place(used.token, Phase::Release, used.span, "the release"),
+    for used in lock.uses.iter().filter(|used| used.result == UseOutcome::Done) {
+        match used.action {
+            Action::Renew(_) => place(used.token, Phase::Held, used.span, "a renewal"),
+            Action::Write(_) => place(used.token, Phase::Held, used.span, "a guarded write"),
+            Action::Release => place(used.token, Phase::Release, used.span, "the release"),
             // An external resource does not know who holds the lock, so its writes are not part of the order.
-            Deed::Fence(_) => {}
+            Action::Fence(_) => {}
         }
     }
-    for (span, seen) in &lock.looks {
+    for (span, seen) in &lock.reads {
         match &seen.holder {
             Some(holder) => place(holder.token, Phase::Held, *span, READ_OF_HELD_LOCK),
             None => place(seen.last_token, Phase::Free, *span, "a read of the free lock"),
@@ -202,7 +202,7 @@ fn holds(lock: &Lock) -> HashMap<u64, Hold> {
     for attempt in &lock.attempts {
         // A grant that may already have expired when the response arrives promises no duration.
         if let Some(granted) = attempt.granted.filter(|granted| granted.expires_in_ms > 0) {
-            holds.entry(granted.token).or_default().ttl_ns = Some(attempt.asked.ttl_ms * MS);
+            holds.entry(granted.token).or_default().ttl_ns = Some(attempt.request.ttl_ms * MS);
         }
     }
     for used in &lock.uses {
@@ -210,11 +210,11 @@ fn holds(lock: &Lock) -> HashMap<u64, Hold> {
             continue;
         };
         let (is_done, may_be_done) = (
-            used.result == Came::Done,
-            matches!(used.result, Came::Done | Came::Unknown),
+            used.result == UseOutcome::Done,
+            matches!(used.result, UseOutcome::Done | UseOutcome::Unknown),
         );
-        match used.deed {
-            Deed::Renew(ttl_ms) if may_be_done => {
+        match used.action {
+            Action::Renew(ttl_ms) if may_be_done => {
                 let before = hold.ttl_ns.unwrap_or_default();
                 hold.renewals.push((
                     used.span.invoke_ns,
@@ -222,7 +222,7 @@ fn holds(lock: &Lock) -> HashMap<u64, Hold> {
                     is_done,
                 ));
             }
-            Deed::Release if may_be_done => {
+            Action::Release if may_be_done => {
                 let first = hold.release_ns.unwrap_or(u64::MAX);
                 hold.release_ns = Some(first.min(used.span.invoke_ns));
             }
@@ -233,15 +233,15 @@ fn holds(lock: &Lock) -> HashMap<u64, Hold> {
 }
 
 /// Checks that no holder is told that its lock is lost before the hold can have ended.
-fn check_lost(name: &str, lock: &Lock, ends: &Ends, judgement: &mut Judgement) {
+fn check_lost(name: &str, lock: &Lock, ends: &EarliestEnds, judgement: &mut Findings) {
     let lost = lock
         .uses
         .iter()
-        .filter(|used| used.result == Came::Lost && !matches!(used.deed, Deed::Fence(_)));
+        .filter(|used| used.result == UseOutcome::Lost && !matches!(used.action, Action::Fence(_)));
     for used in lost {
         let Some(end) = ends.get(&used.token) else { continue };
         if used.span.complete_ns < *end {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "lost too early: event {} was told that token {} of {name} is lost, {} ms before it could be",
                 used.span.index,
                 used.token,
@@ -252,10 +252,10 @@ fn check_lost(name: &str, lock: &Lock, ends: &Ends, judgement: &mut Judgement) {
 }
 
 /// Checks that the tokens of guarded writes never decrease in revision order.
-fn check_revs(name: &str, lock: &Lock, judgement: &mut Judgement) {
+fn check_revs(name: &str, lock: &Lock, judgement: &mut Findings) {
     let mut writes: Vec<(u64, u64, u64)> = Vec::new();
     for used in &lock.uses {
-        if let Deed::Write(Some(rev)) = used.deed {
+        if let Action::Write(Some(rev)) = used.action {
             writes.push((rev, used.token, used.span.index));
         }
     }
@@ -263,7 +263,7 @@ fn check_revs(name: &str, lock: &Lock, judgement: &mut Judgement) {
     for pair in writes.windows(2) {
         let ((_, before, earlier), (rev, token, index)) = (pair[0], pair[1]);
         if token < before {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "written behind a greater token: event {index}, under token {token} of {name}, has rev {rev}, after \
                  event {earlier} under token {before}"
             ));
@@ -273,7 +273,7 @@ fn check_revs(name: &str, lock: &Lock, judgement: &mut Judgement) {
 
 /// Checks that tokens grow with every grant, across all locks. Two locks that are granted in the same log entry may get
 /// the same token, which is only counted.
-pub(super) fn check_tokens(locks: &BTreeMap<String, Lock>, judgement: &mut Judgement) {
+pub(super) fn check_tokens(locks: &BTreeMap<String, Lock>, judgement: &mut Findings) {
     let mut grants: Vec<(u64, Span, &str)> = Vec::new();
     for (name, lock) in locks {
         for attempt in &lock.attempts {
@@ -290,7 +290,7 @@ pub(super) fn check_tokens(locks: &BTreeMap<String, Lock>, judgement: &mut Judge
     let mut shared = 0;
     for (token, span, name) in grants {
         match before {
-            Some((other, of)) if other == token && of == name => judgement.violation(format_args!(
+            Some((other, of)) if other == token && of == name => judgement.report_violation(format_args!(
                 "given twice: event {} got token {token} of {name}, which was already granted",
                 span.index
             )),
@@ -303,7 +303,7 @@ pub(super) fn check_tokens(locks: &BTreeMap<String, Lock>, judgement: &mut Judge
             && later.invoke_ns > span.complete_ns
             && other != name
         {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "tokens against time: event {} had token {token} of {name} before event {} asked for {other} and got a \
                  smaller one",
                 span.index, later.index

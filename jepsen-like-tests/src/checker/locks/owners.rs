@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::Seen;
-use super::operations::{Came, Deed, Lock, Span};
-use crate::checker::Judgement;
+use super::LockState;
+use super::operations::{Action, Lock, Span, UseOutcome};
+use crate::checker::Findings;
 use crate::checker::operation::Outcome;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,19 +17,19 @@ enum Stage {
 /// A fact about the lock's owners, known once an operation has ended.
 enum Fact<'a> {
     Of(&'a str, Stage),
-    Look(&'a Seen),
+    Look(&'a LockState),
 }
 
-pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
+pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Findings) {
     let mut facts = facts(lock);
     facts.sort_by_key(|(known_ns, _)| *known_ns);
-    let mut looks: Vec<&(Span, Seen)> = lock.looks.iter().collect();
+    let mut looks: Vec<&(Span, LockState)> = lock.reads.iter().collect();
     looks.sort_by_key(|(span, _)| span.invoke_ns);
     let tokens = tokens(lock);
 
     let mut known: HashMap<&str, Stage> = HashMap::new();
     let mut present: HashSet<&str> = HashSet::new();
-    let mut before: Option<&Seen> = None;
+    let mut before: Option<&LockState> = None;
     let mut facts = facts.into_iter().peekable();
     for (span, seen) in looks {
         while let Some((_, fact)) = facts.next_if(|(known_ns, _)| *known_ns < span.invoke_ns) {
@@ -51,11 +51,15 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
         for (owner, stage) in owners(seen) {
             if known.get(owner).is_some_and(|known| *known > stage) {
                 let (was, is) = (known[owner], stage);
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "back again: event {} sees that {owner} {} {name}, after it {}",
                     span.index,
                     if is == Stage::Holds { "holds" } else { "waits for" },
-                    if was == Stage::Gone { "was gone" } else { "held the lock" }
+                    if was == Stage::Gone {
+                        "was gone"
+                    } else {
+                        "held the lock"
+                    }
                 ));
             }
         }
@@ -63,7 +67,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
             if let Some(token) = tokens.get(holder.owner.as_str())
                 && *token != holder.token
             {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "two tokens: event {} sees that {} holds {name} with token {}; its grant had {token}",
                     span.index, holder.owner, holder.token
                 ));
@@ -76,13 +80,20 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
 }
 
 /// Checks that the holder did not overtake a waiter that was ahead of it and is still waiting.
-fn check_queue_order(name: &str, span: &Span, before: &Seen, now: &Seen, owner: &str, judgement: &mut Judgement) {
+fn check_queue_order(
+    name: &str,
+    span: &Span,
+    before: &LockState,
+    now: &LockState,
+    owner: &str,
+    judgement: &mut Findings,
+) {
     let Some(place) = before.queue.iter().position(|waiter| waiter == owner) else {
         return;
     };
     let still: HashSet<&String> = now.queue.iter().collect();
     if let Some(passed) = before.queue[..place].iter().find(|waiter| still.contains(waiter)) {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "out of turn: event {} sees that {owner} holds {name}, but {passed} queued earlier and still waits",
             span.index
         ));
@@ -94,7 +105,7 @@ fn advance<'a>(known: &mut HashMap<&'a str, Stage>, owner: &'a str, stage: Stage
     *at = stage.max(*at);
 }
 
-fn owners(seen: &Seen) -> impl Iterator<Item = (&str, Stage)> {
+fn owners(seen: &LockState) -> impl Iterator<Item = (&str, Stage)> {
     let holder = seen.holder.iter().map(|holder| (holder.owner.as_str(), Stage::Holds));
     holder.chain(seen.queue.iter().map(|owner| (owner.as_str(), Stage::Waits)))
 }
@@ -104,7 +115,7 @@ fn tokens(lock: &Lock) -> HashMap<&str, u64> {
     let granted = lock
         .attempts
         .iter()
-        .filter_map(|attempt| Some((attempt.asked.owner.as_str(), attempt.granted?.token)));
+        .filter_map(|attempt| Some((attempt.request.owner.as_str(), attempt.granted?.token)));
     granted.collect()
 }
 
@@ -112,7 +123,7 @@ fn facts(lock: &Lock) -> Vec<(u64, Fact<'_>)> {
     let mut facts = Vec::new();
     let mut owner_of: HashMap<u64, &str> = HashMap::new();
     for attempt in &lock.attempts {
-        let owner = attempt.asked.owner.as_str();
+        let owner = attempt.request.owner.as_str();
         match (attempt.outcome, attempt.granted) {
             (Outcome::Done, Some(granted)) => {
                 owner_of.insert(granted.token, owner);
@@ -123,13 +134,13 @@ fn facts(lock: &Lock) -> Vec<(u64, Fact<'_>)> {
         }
     }
     for used in &lock.uses {
-        let is_over = used.deed == Deed::Release && used.result == Came::Done;
+        let is_over = used.action == Action::Release && used.result == UseOutcome::Done;
         if let (true, Some(owner)) = (is_over, owner_of.get(&used.token)) {
             facts.push((used.span.complete_ns, Fact::Of(owner, Stage::Gone)));
         }
     }
     facts.extend(
-        lock.looks
+        lock.reads
             .iter()
             .map(|(span, seen)| (span.complete_ns, Fact::Look(seen))),
     );

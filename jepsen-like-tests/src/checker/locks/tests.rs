@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::checker::updates::{ADD, Addition};
 use crate::history::Kind;
 
@@ -13,19 +13,19 @@ const TTL: u64 = 100;
 
 #[derive(Debug, Default, Clone)]
 struct History {
-    script: Script,
+    script: HistoryBuilder,
     processes: u64,
     accepted: u64,
 }
 
 impl History {
-    fn operation(&mut self, f: &str, times: (u64, u64), asked: Value, end: Kind) -> &mut Script {
+    fn operation(&mut self, f: &str, times: (u64, u64), asked: Value, end: Kind) -> &mut HistoryBuilder {
         self.processes += 1;
         self.script.begin(self.processes, times.0 * MS, f, "l").value(asked);
         self.script.end(self.processes, times.1 * MS, end)
     }
 
-    fn attempt(&mut self, times: (u64, u64), owner: &str, end: Kind) -> &mut Script {
+    fn attempt(&mut self, times: (u64, u64), owner: &str, end: Kind) -> &mut HistoryBuilder {
         let asked = json!(Acquire {
             owner: owner.to_owned(),
             ttl_ms: TTL,
@@ -84,16 +84,16 @@ impl History {
             token,
         });
         let queue = queue.iter().map(|owner| (*owner).to_owned()).collect();
-        let seen = Seen {
+        let seen = LockState {
             holder,
             queue,
             last_token,
         };
-        self.operation(LOOK, times, Value::Null, Kind::Ok).value(json!(seen));
+        self.operation(READ, times, Value::Null, Kind::Ok).value(json!(seen));
         self
     }
 
-    fn check(&self) -> Judgement {
+    fn check(&self) -> Findings {
         LockChecker
             .check(&self.script.sorted())
             .expect("the history is well-formed")
@@ -108,7 +108,7 @@ impl History {
 }
 
 fn under(token: u64) -> Value {
-    json!(Under { token, ttl_ms: None })
+    json!(TokenRequest { token, ttl_ms: None })
 }
 
 /// Returns a valid history. Ann acquires, renews and releases the lock. Bob gets it while Cid waits. Bob's hold
@@ -217,7 +217,7 @@ fn an_early_grant_is_reported_once() {
 fn a_renewal_of_unknown_outcome_may_come_after_one_that_was_done() {
     let mut history = History::default();
     history.grant((10, 20), "ann", 3);
-    let shorter = json!(Under {
+    let shorter = json!(TokenRequest {
         token: 3,
         ttl_ms: Some(20)
     });

@@ -22,7 +22,7 @@ use anyhow::Result;
 
 pub use self::operations::{Read, Refused, Register, Registers, Write, registers};
 use self::sweep::{check_register, check_writes};
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const READ: &str = "register.read";
@@ -39,17 +39,17 @@ impl Checker for RegisterChecker {
         "registers"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "registers are linearizable in the order of their revs, and a compare-and-set succeeds only on the rev it names"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["registers", "reads", "acknowledged writes"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
+    fn check(&self, events: &[Event]) -> Result<Findings> {
         let registers = registers(events)?;
-        let mut judgement = Judgement::default();
+        let mut judgement = Findings::default();
         for (name, register) in &registers {
             check_register(name, register, &mut judgement);
         }
@@ -65,9 +65,10 @@ impl Checker for RegisterChecker {
             "unknown writes that were seen",
             sum(|register| register.writes.iter().filter(|write| !write.is_acknowledged()).count()),
         );
-        judgement
-            .counts
-            .insert("unknown writes that nobody saw", sum(|register| register.unseen.len()));
+        judgement.counts.insert(
+            "unknown writes that nobody saw",
+            sum(|register| register.unobserved.len()),
+        );
         judgement
             .counts
             .insert("refused compare-and-sets", sum(|register| register.refused.len()));

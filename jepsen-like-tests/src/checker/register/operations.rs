@@ -52,7 +52,7 @@ pub struct Refused {
 
 /// A write of unknown outcome that no read saw.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unseen {
+pub struct UnobservedWrite {
     pub if_rev: Option<u64>,
     pub invoke_ns: u64,
 }
@@ -63,16 +63,16 @@ pub struct Register {
     pub writes: Vec<Write>,
     pub reads: Vec<Read>,
     pub refused: Vec<Refused>,
-    pub unseen: Vec<Unseen>,
+    pub unobserved: Vec<UnobservedWrite>,
 }
 
 impl Register {
     /// Returns whether a write that no read saw could explain this refusal.
-    pub fn may_be_due_to_unseen(&self, refused: &Refused) -> bool {
-        let may = |unseen: &Unseen| {
+    pub fn may_be_due_to_unobserved(&self, refused: &Refused) -> bool {
+        let may = |unseen: &UnobservedWrite| {
             unseen.invoke_ns <= refused.complete_ns && unseen.if_rev.is_none_or(|rev| rev == refused.if_rev)
         };
-        self.unseen.iter().any(may)
+        self.unobserved.iter().any(may)
     }
 }
 
@@ -103,7 +103,7 @@ pub fn registers(events: &[Event]) -> Result<Registers> {
     }
     for ((name, _), Write { if_rev, invoke_ns, .. }) in unknown {
         let register = registers.entry(name).or_default();
-        register.unseen.push(Unseen { if_rev, invoke_ns });
+        register.unobserved.push(UnobservedWrite { if_rev, invoke_ns });
     }
     for register in registers.values_mut() {
         register.writes.sort_by_key(|write| (write.rev, write.index));
@@ -134,9 +134,9 @@ fn add(
             // A failed read reveals nothing.
             return Ok(());
         }
-        WRITE => (None, pair.asked()?),
+        WRITE => (None, pair.request_value()?),
         CAS => {
-            let CompareAndSet { if_rev, value } = pair.asked()?;
+            let CompareAndSet { if_rev, value } = pair.request_value()?;
             (Some(if_rev), value)
         }
         other => bail!("unknown operation {other}"),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::operations::{Register, Registers, Write};
-use crate::checker::Judgement;
+use crate::checker::Findings;
 
 /// An operation with its position in the linearization order.
 struct Ordered {
@@ -25,7 +25,7 @@ impl Ordered {
     }
 }
 
-pub(super) fn check_register(name: &str, register: &Register, judgement: &mut Judgement) {
+pub(super) fn check_register(name: &str, register: &Register, judgement: &mut Findings) {
     check_values(name, register, judgement);
     check_conditions(name, register, judgement);
     let mut ordered: Vec<Ordered> = register.writes.iter().map(Ordered::write).collect();
@@ -37,7 +37,7 @@ pub(super) fn check_register(name: &str, register: &Register, judgement: &mut Ju
     }));
     ordered.sort_by_key(|operation| (operation.sort_key, operation.invoke_ns));
     let earliest = sweep(&ordered, |index, before| {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "not linearizable: in register {name}, event {index} ended before event {before} began, but must follow it"
         ));
     });
@@ -45,7 +45,7 @@ pub(super) fn check_register(name: &str, register: &Register, judgement: &mut Ju
 }
 
 /// Checks that the revs of writes to different registers are unique and agree with real time.
-pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
+pub(super) fn check_writes(registers: &Registers, judgement: &mut Findings) {
     let mut ordered: Vec<(Ordered, &str)> = Vec::new();
     for (name, register) in registers {
         ordered.extend(
@@ -59,7 +59,7 @@ pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
     for pair in ordered.windows(2) {
         if pair[0].0.sort_key == pair[1].0.sort_key {
             let (rev, a, b) = (pair[0].0.sort_key / 2, pair[0].0.index, pair[1].0.index);
-            judgement.violation(format_args!("rev {rev} was given to the events {a} and {b}"));
+            judgement.report_violation(format_args!("rev {rev} was given to the events {a} and {b}"));
         }
     }
     let names: HashMap<u64, &str> = ordered
@@ -70,7 +70,7 @@ pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
     sweep(&ordered, |index, before| {
         // Violations within one register are reported by `check_register`.
         if names[&index] != names[&before] {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "revs against time: event {index}, a write to {}, ended before event {before}, a write to {}, began, \
                  yet has the greater rev",
                 names[&index], names[&before]
@@ -97,7 +97,7 @@ fn sweep(ordered: &[Ordered], mut too_late: impl FnMut(u64, u64)) -> Vec<u64> {
 }
 
 /// Checks that each read returns the value that was written at the rev it reports.
-fn check_values(name: &str, register: &Register, judgement: &mut Judgement) {
+fn check_values(name: &str, register: &Register, judgement: &mut Findings) {
     let by_rev: HashMap<u64, &Write> = register.writes.iter().map(|write| (write.rev, write)).collect();
     let by_value: HashMap<&str, &Write> = register
         .writes
@@ -107,14 +107,14 @@ fn check_values(name: &str, register: &Register, judgement: &mut Judgement) {
     for read in &register.reads {
         let (index, rev, value) = (read.index, read.rev, &read.value);
         match (by_rev.get(&rev), by_value.get(value.as_str())) {
-            (_, None) => judgement.violation(format_args!(
+            (_, None) => judgement.report_violation(format_args!(
                 "phantom: event {index} read {value:?} from register {name}, which nobody wrote, or whose write was refused"
             )),
-            (Some(at), Some(_)) if at.value != *value => judgement.violation(format_args!(
+            (Some(at), Some(_)) if at.value != *value => judgement.report_violation(format_args!(
                 "wrong value: event {index} read {value:?} at rev {rev} of register {name}, where event {} wrote {:?}",
                 at.index, at.value
             )),
-            (_, Some(write)) if write.rev != rev => judgement.violation(format_args!(
+            (_, Some(write)) if write.rev != rev => judgement.report_violation(format_args!(
                 "wrong rev: event {index} read {value:?} at rev {rev} of register {name}; it was written at rev {}",
                 write.rev
             )),
@@ -124,13 +124,13 @@ fn check_values(name: &str, register: &Register, judgement: &mut Judgement) {
 }
 
 /// Checks that each successful compare-and-set directly follows the write whose rev it expected.
-fn check_conditions(name: &str, register: &Register, judgement: &mut Judgement) {
+fn check_conditions(name: &str, register: &Register, judgement: &mut Findings) {
     let mut before = None;
     for write in &register.writes {
         if let Some(if_rev) = write.if_rev
             && before.is_some_and(|before| before != if_rev)
         {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "lost update: event {} succeeded on rev {if_rev} of register {name}, which was at rev {}",
                 write.index,
                 before.unwrap_or_default()
@@ -142,7 +142,7 @@ fn check_conditions(name: &str, register: &Register, judgement: &mut Judgement) 
 
 /// Checks that each refused compare-and-set can have run while the register was not at the expected rev: either before
 /// the write of that rev, or after the next write.
-fn check_refusals(name: &str, register: &Register, ordered: &[Ordered], earliest: &[u64], judgement: &mut Judgement) {
+fn check_refusals(name: &str, register: &Register, ordered: &[Ordered], earliest: &[u64], judgement: &mut Findings) {
     let mut explained_by_unseen = 0;
     // For each write's rev: the latest moment of that write, and the earliest moment of the next write.
     let mut around: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
@@ -162,11 +162,11 @@ fn check_refusals(name: &str, register: &Register, ordered: &[Ordered], earliest
         if *latest >= refused.invoke_ns || *next <= refused.complete_ns {
             continue;
         }
-        if register.may_be_due_to_unseen(refused) {
+        if register.may_be_due_to_unobserved(refused) {
             explained_by_unseen += 1;
             continue;
         }
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "refused wrongly: event {} named rev {} of register {name}, which was at that rev all the time",
             refused.index, refused.if_rev
         ));

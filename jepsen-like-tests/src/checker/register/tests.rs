@@ -3,18 +3,18 @@
 use serde_json::json;
 
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::Kind;
 
 /// Builds a history of register operations, with integer times. Each operation has its own process.
 #[derive(Debug, Default)]
 struct History {
-    script: Script,
+    script: HistoryBuilder,
     processes: u64,
 }
 
 impl History {
-    fn operation(&mut self, f: &str, key: &str, times: (u64, u64), value: serde_json::Value) -> &mut Script {
+    fn operation(&mut self, f: &str, key: &str, times: (u64, u64), value: serde_json::Value) -> &mut HistoryBuilder {
         self.processes += 1;
         self.script.begin(self.processes, times.0, f, key);
         if !value.is_null() {
@@ -23,7 +23,7 @@ impl History {
         &mut self.script
     }
 
-    fn end(&mut self, time: u64, kind: Kind) -> &mut Script {
+    fn end(&mut self, time: u64, kind: Kind) -> &mut HistoryBuilder {
         self.script.end(self.processes, time, kind)
     }
 
@@ -56,7 +56,7 @@ impl History {
         self
     }
 
-    fn check(&self) -> Judgement {
+    fn check(&self) -> Findings {
         let events = self.script.sorted();
         RegisterChecker.check(&events).expect("the history is well-formed")
     }
@@ -216,9 +216,9 @@ fn a_refusal_that_an_unknown_write_may_explain_is_counted() {
 fn a_history_that_cannot_be_judged_is_an_error() {
     let mut twice = History::default();
     twice.write("k", (0, 1), "a", 1).write("k", (2, 3), "a", 2);
-    let mut no_rev = Script::default();
+    let mut no_rev = HistoryBuilder::default();
     no_rev.begin(1, 0, READ, "k").end(1, 1, Kind::Ok).value("a");
-    let mut unknown_operation = Script::default();
+    let mut unknown_operation = HistoryBuilder::default();
     unknown_operation.begin(1, 0, "register.swap", "k").end(1, 1, Kind::Ok);
     for script in [twice.script, no_rev, unknown_operation] {
         assert!(RegisterChecker.check(&script.sorted()).is_err());

@@ -15,7 +15,7 @@ fn judge(scenario: &str) -> Vec<Violation> {
     verdict(scenario).violations
 }
 
-fn verdict(scenario: &str) -> Verdict {
+fn verdict(scenario: &str) -> RoomVerdict {
     let events = history::read(&events(scenario)).expect("the notation makes well-formed lines");
     let mut verdicts = check(&events).expect("the history can be judged");
     assert_eq!(verdicts.len(), 1);
@@ -99,7 +99,7 @@ fn a_valid_history_passes() {
          drain 1 -> 1:a 2:b 3:x 4:c
          drain 2 -> 1:a 2:b 3:x 4:c",
     );
-    let expected = Verdict {
+    let expected = RoomVerdict {
         violations: vec![],
         acknowledged: 3,
         refused: 1,
@@ -396,7 +396,7 @@ fn a_read_within_a_batch_is_torn() {
          read 5-8 -> 1:a 2:b
          drain 1 -> 1:a 2:b 3:c",
     );
-    let saw = Violation::SawPart {
+    let saw = Violation::ReadPartialBatch {
         index: 2,
         batch: 0,
         last_seq: 2,

@@ -18,7 +18,7 @@ use anyhow::{Result, bail};
 
 use super::operation::Outcome;
 use super::pairs::pairs;
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::{Event, Process};
 
 pub const READ: &str = "session.read";
@@ -41,23 +41,23 @@ impl Checker for Sessions {
         "sessions"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a client that passes its position to any node reads its own writes, and its reads never go back in time"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["sessions", "reads", "acknowledged writes"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         let (mut reads, mut writes, mut hops) = (0, 0, 0);
         let mut known: BTreeMap<(Process, &str), LatestSeen> = BTreeMap::new();
         let mut last_node: BTreeMap<Process, u64> = BTreeMap::new();
         let mut sessions = BTreeSet::new();
         let mut texts: HashMap<(&str, u64), String> = HashMap::new();
         for pair in pairs(events, &[PREFIX])? {
-            let (key, index, process) = (pair.key()?, pair.index(), pair.begun.process);
+            let (key, index, process) = (pair.key()?, pair.index(), pair.start.process);
             sessions.insert(process);
             let is_own_write = match pair.f() {
                 READ => false,
@@ -68,7 +68,11 @@ impl Checker for Sessions {
                 continue;
             }
             let rev = pair.rev()?;
-            let text: String = if is_own_write { pair.asked()? } else { pair.answered()? };
+            let text: String = if is_own_write {
+                pair.request_value()?
+            } else {
+                pair.answered()?
+            };
             if is_own_write {
                 writes += 1;
             } else {
@@ -81,7 +85,7 @@ impl Checker for Sessions {
             }
             let before = texts.entry((key, rev)).or_insert_with(|| text.clone());
             if *before != text {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "two values: {key} was {before:?} at rev {rev}, but event {index} has {text:?} at that rev"
                 ));
             }
@@ -93,7 +97,7 @@ impl Checker for Sessions {
                 } else {
                     "time goes back"
                 };
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "{what}: event {index} is at rev {rev} of {key}, after event {} of the same session was at rev {}",
                     known.index, known.rev
                 ));

@@ -1,13 +1,13 @@
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::Kind;
 
-fn read(script: &mut Script, session: u64, time: u64, node: u64, value: &str, rev: u64) {
+fn read(script: &mut HistoryBuilder, session: u64, time: u64, node: u64, value: &str, rev: u64) {
     script.begin(session, time, READ, "k").end(session, time + 1, Kind::Ok);
     script.value(value).rev(rev).node(node);
 }
 
-fn write(script: &mut Script, session: u64, time: u64, value: &str, rev: u64) {
+fn write(script: &mut HistoryBuilder, session: u64, time: u64, value: &str, rev: u64) {
     script
         .begin(session, time, WRITE, "k")
         .value(value)
@@ -15,8 +15,8 @@ fn write(script: &mut Script, session: u64, time: u64, value: &str, rev: u64) {
         .rev(rev);
 }
 
-fn good() -> Script {
-    let mut script = Script::default();
+fn good() -> HistoryBuilder {
+    let mut script = HistoryBuilder::default();
     write(&mut script, 1, 0, "a", 1);
     read(&mut script, 1, 2, 1, "a", 1);
     // Session 1 may still read the old value after another session's write.
@@ -28,7 +28,7 @@ fn good() -> Script {
 }
 
 /// Returns the kind of each violation: the text before the colon.
-fn violations(script: &Script) -> Vec<String> {
+fn violations(script: &HistoryBuilder) -> Vec<String> {
     let judgement = Sessions.check(&script.events()).expect("the history is well-formed");
     let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
     judgement.violations.iter().map(kind).collect()
@@ -78,10 +78,10 @@ fn a_write_of_unknown_outcome_need_not_be_read() {
 
 #[test]
 fn a_history_that_cannot_be_judged_is_an_error() {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     script.begin(1, 0, READ, "k").end(1, 1, Kind::Ok).value("a");
     assert!(Sessions.check(&script.events()).is_err(), "no rev");
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     script.begin(1, 0, "session.swap", "k").end(1, 1, Kind::Ok);
     assert!(Sessions.check(&script.events()).is_err());
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::told::Told;
-use super::{Begin, Frame};
-use crate::checker::Judgement;
+use super::told::ExpectedChanges;
+use super::{Frame, StreamStart};
+use crate::checker::Findings;
 
 /// The progress of one connection.
 struct Progress {
@@ -22,14 +22,14 @@ struct Progress {
 pub(super) fn check_connection(
     room: &str,
     index: u64,
-    begin: &Begin,
+    begin: &StreamStart,
     frames: &[Frame],
-    told: &Told,
-    judgement: &mut Judgement,
+    told: &ExpectedChanges,
+    judgement: &mut Findings,
 ) {
     let start = match begin {
-        Begin::Seq { .. } => None,
-        Begin::Id { after, rev } => rev.or_else(|| told.sent_at(*after)),
+        StreamStart::Seq { .. } => None,
+        StreamStart::Id { after, rev } => rev.or_else(|| told.sent_at(*after)),
     };
     let mut progress = Progress {
         seq: begin.after(),
@@ -46,13 +46,13 @@ pub(super) fn check_connection(
         };
         if let Some(rev) = place {
             if progress.bookmark.is_some_and(|bookmark| rev <= bookmark) {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "behind a bookmark: the connection of event {index} to {room} delivered rev {rev} after a bookmark \
                      had confirmed all changes up to rev {}",
                     progress.bookmark.unwrap_or_default()
                 ));
             } else if progress.rev.is_some_and(|before| rev <= before) {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "out of order: the connection of event {index} to {room} delivered rev {rev} after rev {}",
                     progress.rev.unwrap_or_default()
                 ));
@@ -63,15 +63,15 @@ pub(super) fn check_connection(
             Frame::Message { seq, text } => message(room, index, *seq, text.as_deref(), &mut progress, told, judgement),
             Frame::Edit { seq, rev, text } => {
                 progress.edits.insert(*rev);
-                let is_asked = told.may_be_edited(*seq) && told.may_show(*seq, text.as_deref());
+                let is_asked = told.may_be_edited(*seq) && told.may_have_text(*seq, text.as_deref());
                 if !is_asked {
-                    judgement.violation(format_args!(
+                    judgement.report_violation(format_args!(
                         "phantom: the connection of event {index} to {room} delivered an edit of seq {seq} to {text:?} \
                          that nobody asked for"
                     ));
                 }
             }
-            Frame::Redact { seq, .. } if !told.may_be_redacted(*seq) => judgement.violation(format_args!(
+            Frame::Redact { seq, .. } if !told.may_be_redacted(*seq) => judgement.report_violation(format_args!(
                 "phantom: the connection of event {index} to {room} delivered a redaction of seq {seq} that nobody asked for"
             )),
             Frame::Bookmark { rev } => {
@@ -84,7 +84,7 @@ pub(super) fn check_connection(
     if let (Some(from), Some(to)) = (progress.complete_from, progress.rev.max(progress.bookmark)) {
         for (rev, asked) in told.edits_between(from, to) {
             if !progress.edits.contains(&rev) {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "edit left out: the connection of event {index} to {room} passed rev {rev} without the edit of \
                      event {asked}"
                 ));
@@ -99,37 +99,44 @@ fn message(
     seq: u64,
     text: Option<&str>,
     progress: &mut Progress,
-    told: &Told,
-    judgement: &mut Judgement,
+    told: &ExpectedChanges,
+    judgement: &mut Findings,
 ) {
     let after = progress.seq;
     if seq <= after {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "duplicate: the connection of event {index} to {room} delivered seq {seq} after seq {after}"
         ));
     } else if seq > after + 1 {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "gap: the connection of event {index} to {room} delivered seq {seq} after seq {after}"
         ));
     }
     progress.seq = after.max(seq);
     if seq > told.last_seq() {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "vanished: the connection of event {index} to {room} delivered seq {seq}, and the room ends at {}",
             told.last_seq()
         ));
-    } else if !told.may_show(seq, text) {
-        judgement.violation(format_args!(
+    } else if !told.may_have_text(seq, text) {
+        judgement.report_violation(format_args!(
             "wrong text: the connection of event {index} to {room} delivered seq {seq} as {text:?}"
         ));
     }
 }
 
-fn bookmark(room: &str, index: u64, rev: u64, progress: &mut Progress, told: &Told, judgement: &mut Judgement) {
+fn bookmark(
+    room: &str,
+    index: u64,
+    rev: u64,
+    progress: &mut Progress,
+    told: &ExpectedChanges,
+    judgement: &mut Findings,
+) {
     if let Some(sent) = told.last_sent_by(rev)
         && sent > progress.seq
     {
-        judgement.violation(format_args!(
+        judgement.report_violation(format_args!(
             "bookmark too far: the connection of event {index} to {room} has a bookmark of rev {rev}, by which seq {sent} \
              was sent, and had delivered up to seq {}",
             progress.seq

@@ -11,7 +11,7 @@
 //! | `stream.send` | room | `value`: text | `ok`: `seq`, `rev` |
 //! | `stream.edit` | room | `value`: text, `seq` | `ok`: `rev` |
 //! | `stream.redact` | room | `seq` | `ok` |
-//! | `stream.read` | room | `value`: [`Begin`], `node` | `ok`: `value`: the [`Frame`]s until the connection ended |
+//! | `stream.read` | room | `value`: [`StreamStart`], `node` | `ok`: `value`: the [`Frame`]s until the connection ended |
 //! | `stream.drain` | room | `node` | `ok`: `value`: the whole room as this node has it, `[[seq, text or null], …]` |
 
 mod connection;
@@ -26,10 +26,10 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use self::connection::check_connection;
-use self::told::Told;
+use self::told::ExpectedChanges;
 use super::operation::Outcome;
 use super::pairs::{Pair, pairs};
-use super::{Checker, Judgement};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 pub const SEND: &str = "stream.send";
@@ -43,7 +43,7 @@ pub const PREFIX: &str = "stream.";
 /// The point at which a connection starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "by")]
-pub enum Begin {
+pub enum StreamStart {
     /// Replays the messages after this seq, then delivers live changes.
     Seq { after: u64 },
     /// Resumes after an event that was delivered earlier. `after` is the seq of the last message up to that event.
@@ -51,7 +51,7 @@ pub enum Begin {
     Id { after: u64, rev: Option<u64> },
 }
 
-impl Begin {
+impl StreamStart {
     pub fn after(&self) -> u64 {
         match self {
             Self::Seq { after } | Self::Id { after, .. } => *after,
@@ -93,7 +93,7 @@ pub struct Streams;
 /// The operations on one room.
 #[derive(Debug, Default)]
 struct Room<'a> {
-    told: Told,
+    expected: ExpectedChanges,
     reads: Vec<Pair<'a>>,
     drains: Vec<(u64, Page)>,
 }
@@ -106,23 +106,23 @@ impl Checker for Streams {
         "streams"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "each connection delivers the room's messages in order and without gaps, and resumes at the right point"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["connections", "messages"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
-        let mut judgement = Judgement::default();
+    fn check(&self, events: &[Event]) -> Result<Findings> {
+        let mut judgement = Findings::default();
         for (name, room) in &rooms(events)? {
             ensure!(!room.drains.is_empty(), "room {name} was never drained");
             check_drains(name, room, &mut judgement);
             for read in &room.reads {
-                let (begin, frames): (Begin, Vec<Frame>) = (read.asked()?, read.answered()?);
+                let (begin, frames): (StreamStart, Vec<Frame>) = (read.request_value()?, read.answered()?);
                 count(&mut judgement, &begin, &frames);
-                check_connection(name, read.index(), &begin, &frames, &room.told, &mut judgement);
+                check_connection(name, read.index(), &begin, &frames, &room.expected, &mut judgement);
             }
         }
         for what in ["connections", "resumptions by id", "messages", "edits", "bookmarks"] {
@@ -139,7 +139,7 @@ fn rooms(events: &[Event]) -> Result<BTreeMap<String, Room<'_>>> {
         let is_done = pair.outcome() == Outcome::Done;
         match pair.f() {
             SEND | EDIT | REDACT => room
-                .told
+                .expected
                 .add(&pair)
                 .with_context(|| format!("event {}", pair.index()))?,
             // Skip connections that never opened and final reads that failed.
@@ -147,7 +147,7 @@ fn rooms(events: &[Event]) -> Result<BTreeMap<String, Room<'_>>> {
             READ => room.reads.push(pair),
             DRAIN => {
                 let node = pair
-                    .begun
+                    .start
                     .node
                     .with_context(|| format!("event {}: no node", pair.index()))?;
                 room.drains.push((node, pair.answered()?));
@@ -158,16 +158,16 @@ fn rooms(events: &[Event]) -> Result<BTreeMap<String, Room<'_>>> {
     for room in rooms.values_mut() {
         // Differences between nodes are reported separately. All other checks use the longest copy.
         if let Some((_, page)) = room.drains.iter().max_by_key(|(_, page)| page.len()) {
-            room.told.complete(page);
+            room.expected.add_final_contents(page);
         }
     }
     Ok(rooms)
 }
 
-fn count(judgement: &mut Judgement, begin: &Begin, frames: &[Frame]) {
+fn count(judgement: &mut Findings, begin: &StreamStart, frames: &[Frame]) {
     let mut add = |what, more| *judgement.counts.entry(what).or_default() += more;
     add("connections", 1);
-    add("resumptions by id", u64::from(matches!(begin, Begin::Id { .. })));
+    add("resumptions by id", u64::from(matches!(begin, StreamStart::Id { .. })));
     for frame in frames {
         match frame {
             Frame::Message { .. } => add("messages", 1),
@@ -180,17 +180,17 @@ fn count(judgement: &mut Judgement, begin: &Begin, frames: &[Frame]) {
 }
 
 /// Checks that all nodes have the same room, without gaps and with every acknowledged message.
-fn check_drains(name: &str, room: &Room<'_>, judgement: &mut Judgement) {
+fn check_drains(name: &str, room: &Room<'_>, judgement: &mut Findings) {
     let (first_node, first) = &room.drains[0];
     for (node, page) in &room.drains {
         if page != first {
-            judgement.violation(format_args!(
+            judgement.report_violation(format_args!(
                 "diverged: nodes {first_node} and {node} have different contents for room {name}"
             ));
         }
         for (place, (seq, _)) in page.iter().enumerate() {
             if *seq != place as u64 + 1 {
-                judgement.violation(format_args!(
+                judgement.report_violation(format_args!(
                     "hole: room {name} on node {node} has seq {seq} where {} belongs",
                     place + 1
                 ));
@@ -198,9 +198,9 @@ fn check_drains(name: &str, room: &Room<'_>, judgement: &mut Judgement) {
             }
         }
     }
-    for (seq, index) in room.told.acknowledged() {
-        if seq > room.told.last_seq() {
-            judgement.violation(format_args!(
+    for (seq, index) in room.expected.acknowledged() {
+        if seq > room.expected.last_seq() {
+            judgement.report_violation(format_args!(
                 "lost: event {index} was acknowledged at seq {seq} of {name}, but the room ends before that seq"
             ));
         }

@@ -3,13 +3,13 @@
 use serde_json::json;
 
 use super::*;
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::Kind;
 
 /// Returns a room with five messages, where seq n was sent at rev 10 × n. The fourth send has an unknown outcome. Seq 2
 /// was edited at revs 35 and 55, and seq 3 was redacted at rev 45.
-fn room() -> Script {
-    let mut script = Script::default();
+fn room() -> HistoryBuilder {
+    let mut script = HistoryBuilder::default();
     for seq in 1..=5_u64 {
         script.begin(seq, seq, SEND, "hall").value(format!("m{seq}"));
         if seq != 4 {
@@ -49,15 +49,15 @@ fn bookmark(rev: u64) -> Frame {
     Frame::Bookmark { rev }
 }
 
-fn by_seq(after: u64) -> Begin {
-    Begin::Seq { after }
+fn by_seq(after: u64) -> StreamStart {
+    StreamStart::Seq { after }
 }
 
-fn by_id(after: u64, rev: Option<u64>) -> Begin {
-    Begin::Id { after, rev }
+fn by_id(after: u64, rev: Option<u64>) -> StreamStart {
+    StreamStart::Id { after, rev }
 }
 
-fn judge(connections: &[(Begin, Vec<Frame>)]) -> Judgement {
+fn judge(connections: &[(StreamStart, Vec<Frame>)]) -> Findings {
     let mut script = room();
     for (begin, frames) in connections {
         script
@@ -70,7 +70,7 @@ fn judge(connections: &[(Begin, Vec<Frame>)]) -> Judgement {
 }
 
 /// Returns the kind of each violation in this connection: the text before the colon.
-fn violations(begin: Begin, frames: &[Frame]) -> Vec<String> {
+fn violations(begin: StreamStart, frames: &[Frame]) -> Vec<String> {
     let judgement = judge(&[(begin, frames.to_vec())]);
     let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
     judgement.violations.iter().map(kind).collect()
@@ -248,7 +248,7 @@ fn rooms_that_differ_have_holes_or_lost_something_are_found() {
 
 #[test]
 fn a_room_that_was_never_drained_cannot_be_judged() {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     script
         .begin(1, 0, SEND, "hall")
         .value("m")

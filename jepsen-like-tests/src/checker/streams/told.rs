@@ -9,7 +9,7 @@ use crate::checker::operation::Outcome;
 use crate::checker::pairs::Pair;
 
 #[derive(Debug, Default)]
-pub(super) struct Told {
+pub(super) struct ExpectedChanges {
     /// Every text that a message may have had, by seq.
     texts: HashMap<u64, HashSet<String>>,
     /// Messages that were redacted, or may have been.
@@ -25,7 +25,7 @@ pub(super) struct Told {
     last_seq: u64,
 }
 
-impl Told {
+impl ExpectedChanges {
     pub(super) fn add(&mut self, pair: &Pair<'_>) -> Result<()> {
         let seq_of = |event: Option<&crate::history::Event>| event.and_then(|event| event.seq).context("no seq");
         let (outcome, is_done) = (pair.outcome(), pair.outcome() == Outcome::Done);
@@ -33,31 +33,31 @@ impl Told {
             return Ok(());
         }
         match pair.f() {
-            // A send of unknown outcome is added later by `complete`, if it is in the room.
+            // A send of unknown outcome is added later by `add_final_contents`, if it is in the room.
             SEND if !is_done => {}
             SEND => {
                 let (seq, rev) = (seq_of(pair.end)?, pair.rev()?);
-                self.texts.entry(seq).or_default().insert(pair.asked()?);
+                self.texts.entry(seq).or_default().insert(pair.request_value()?);
                 self.sends.insert(seq, (pair.index(), rev));
                 self.send_revs.insert(rev, seq);
             }
             EDIT => {
-                let seq = seq_of(Some(pair.begun))?;
-                self.texts.entry(seq).or_default().insert(pair.asked()?);
+                let seq = seq_of(Some(pair.start))?;
+                self.texts.entry(seq).or_default().insert(pair.request_value()?);
                 self.edited.insert(seq);
                 if is_done {
                     self.edits.insert(pair.rev()?, (seq, pair.index()));
                 }
             }
             _ => {
-                self.redacted.insert(seq_of(Some(pair.begun))?);
+                self.redacted.insert(seq_of(Some(pair.start))?);
             }
         }
         Ok(())
     }
 
     /// Adds the room's final contents.
-    pub(super) fn complete(&mut self, page: &Page) {
+    pub(super) fn add_final_contents(&mut self, page: &Page) {
         for (seq, text) in page {
             self.texts.entry(*seq).or_default().extend(text.clone());
         }
@@ -74,7 +74,7 @@ impl Told {
     }
 
     /// Returns whether the message may have had this text at some time. `None` stands for a redacted message.
-    pub(super) fn may_show(&self, seq: u64, text: Option<&str>) -> bool {
+    pub(super) fn may_have_text(&self, seq: u64, text: Option<&str>) -> bool {
         match text {
             Some(text) => self.texts.get(&seq).is_some_and(|texts| texts.contains(text)),
             None => self.redacted.contains(&seq),

@@ -24,8 +24,8 @@ use anyhow::{Result, ensure};
 use porcupine_rs::{CheckResult, Operation, check_operations_timeout};
 
 use self::model::{Model, Op, State};
-use self::sources::{Timed, of_registers, of_rooms};
-use super::{Checker, Judgement};
+use self::sources::{TimedOp, register_operations, room_operations};
+use super::{Checker, Findings};
 use crate::history::Event;
 
 /// The target number of operations in a window. A window is longer if it cannot be cut there. Each step of the search
@@ -48,27 +48,27 @@ impl Checker for Windows {
         "windows"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "registers and rooms are linearizable, by a general search over windows of the history"
     }
 
-    fn needs(&self) -> &'static [&'static str] {
+    fn required_counts(&self) -> &'static [&'static str] {
         &["windows"]
     }
 
-    fn check(&self, events: &[Event]) -> Result<Judgement> {
+    fn check(&self, events: &[Event]) -> Result<Findings> {
         let mut windows = Vec::new();
-        for (name, operations) in of_registers(events)? {
+        for (name, operations) in register_operations(events)? {
             cut(&format!("register {name}"), operations, &mut windows);
         }
-        for (name, operations) in of_rooms(events)? {
+        for (name, operations) in room_operations(events)? {
             cut(&format!("room {name}"), operations, &mut windows);
         }
         let all = windows.len();
         windows.retain(|window| window.operations.len() <= WINDOW_OPERATIONS_MAX);
         let too_long = all - windows.len();
         let step = windows.len().div_ceil(SEARCHES_MAX).max(1);
-        let mut judgement = Judgement::default();
+        let mut judgement = Findings::default();
         let (mut searched, mut operations, mut undecided) = (0_u64, 0_u64, 0);
         for window in windows.iter().step_by(step) {
             searched += 1;
@@ -76,7 +76,7 @@ impl Checker for Windows {
             match search(window) {
                 CheckResult::Ok => {}
                 CheckResult::Illegal => {
-                    judgement.violation(format_args!("not linearizable: no order explains {window}"))
+                    judgement.report_violation(format_args!("not linearizable: no order explains {window}"))
                 }
                 CheckResult::Unknown => undecided += 1,
             }
@@ -108,7 +108,7 @@ struct Window {
     of: String,
     /// The state at the start of the window.
     state: State,
-    operations: Vec<Timed>,
+    operations: Vec<TimedOp>,
 }
 
 impl fmt::Display for Window {
@@ -124,7 +124,7 @@ impl fmt::Display for Window {
 }
 
 /// Splits the operations of one register or room into windows, and appends these to `windows`.
-fn cut(of: &str, mut operations: Vec<Timed>, windows: &mut Vec<Window>) {
+fn cut(of: &str, mut operations: Vec<TimedOp>, windows: &mut Vec<Window>) {
     operations.sort_by_key(|operation| (operation.invoke_ns, operation.index));
     let mut state = State::default();
     let mut rest = operations.as_slice();
@@ -143,7 +143,7 @@ fn cut(of: &str, mut operations: Vec<Timed>, windows: &mut Vec<Window>) {
 }
 
 /// Returns how many of the operations, which are sorted by start time, form the next window.
-fn window_end(operations: &[Timed]) -> usize {
+fn window_end(operations: &[TimedOp]) -> usize {
     let mut open_until = 0;
     for (count, operation) in operations.iter().enumerate() {
         let is_quiet = operation.invoke_ns > open_until;

@@ -5,20 +5,20 @@ use std::collections::{BTreeMap, HashMap};
 use anyhow::Result;
 
 use super::model::{Op, State, Value};
-use crate::checker::operation::{Has, Outcome, by_room};
+use crate::checker::operation::{Outcome, RoomContents, by_room};
 use crate::checker::register::{Register, registers};
 use crate::history::Event;
 
 /// An operation and the interval in which it can have taken effect.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Timed {
+pub(super) struct TimedOp {
     pub(super) index: u64,
     pub(super) invoke_ns: u64,
     pub(super) complete_ns: u64,
     pub(super) op: Op,
 }
 
-pub(super) fn of_registers(events: &[Event]) -> Result<BTreeMap<String, Vec<Timed>>> {
+pub(super) fn register_operations(events: &[Event]) -> Result<BTreeMap<String, Vec<TimedOp>>> {
     let registers = registers(events)?;
     Ok(registers
         .into_iter()
@@ -27,19 +27,19 @@ pub(super) fn of_registers(events: &[Event]) -> Result<BTreeMap<String, Vec<Time
 }
 
 /// Converts one register's operations. Omits writes that no read saw, and the refusals that those could explain.
-fn of_register(register: &Register) -> Vec<Timed> {
+fn of_register(register: &Register) -> Vec<TimedOp> {
     let mut numbers: HashMap<&str, Value> = HashMap::new();
     let mut number = |text| {
         let next = Value::try_from(numbers.len()).expect("no history has that many writes") + 1;
         *numbers.entry(text).or_insert(next)
     };
-    let mut timed: Vec<Timed> = Vec::new();
+    let mut timed: Vec<TimedOp> = Vec::new();
     for write in &register.writes {
         let to = State {
             rev: write.rev,
             value: number(&write.value),
         };
-        timed.push(Timed {
+        timed.push(TimedOp {
             index: write.index,
             invoke_ns: write.invoke_ns,
             complete_ns: write.complete_ns.unwrap_or(u64::MAX),
@@ -55,7 +55,7 @@ fn of_register(register: &Register) -> Vec<Timed> {
             rev: read.rev,
             value: number(&read.value),
         };
-        timed.push(Timed {
+        timed.push(TimedOp {
             index: read.index,
             invoke_ns: read.invoke_ns,
             complete_ns: read.complete_ns,
@@ -65,8 +65,8 @@ fn of_register(register: &Register) -> Vec<Timed> {
     let judged = register
         .refused
         .iter()
-        .filter(|refused| !register.may_be_due_to_unseen(refused));
-    timed.extend(judged.map(|refused| Timed {
+        .filter(|refused| !register.may_be_due_to_unobserved(refused));
+    timed.extend(judged.map(|refused| TimedOp {
         index: refused.index,
         invoke_ns: refused.invoke_ns,
         complete_ns: refused.complete_ns,
@@ -81,7 +81,7 @@ fn of_register(register: &Register) -> Vec<Timed> {
 /// Every valid order follows the revs, with a write before the reads that saw it. So no operation takes effect before
 /// an earlier one starts, or after a later one ends. Without narrowing, one write with a late or missing response would
 /// leave no moment at which to cut a window, and the search would try every order of the operations it overlaps.
-fn narrow_by_rev(timed: &mut [Timed]) {
+fn narrow_by_rev(timed: &mut [TimedOp]) {
     let place_of = |op: &Op| match op {
         Op::Begin(state) | Op::Write { to: state, .. } => Some((state.rev, false)),
         Op::Read(state) => Some((state.rev, true)),
@@ -123,26 +123,26 @@ fn narrow_by_rev(timed: &mut [Timed]) {
     }
 }
 
-pub(super) fn of_rooms(events: &[Event]) -> Result<BTreeMap<String, Vec<Timed>>> {
+pub(super) fn room_operations(events: &[Event]) -> Result<BTreeMap<String, Vec<TimedOp>>> {
     let mut rooms = BTreeMap::new();
     for (name, room) in by_room(events)? {
         let pages = room
             .drains
             .iter()
             .filter_map(|drain| match &drain.has {
-                Has::Page(page) => Some(page),
-                Has::SameAs { .. } => None,
+                RoomContents::Page(page) => Some(page),
+                RoomContents::SameAs { .. } => None,
             })
             .chain(room.reads.iter().map(|read| &read.page));
         let at: HashMap<&str, u64> = pages.flatten().map(|(seq, text)| (*text, *seq)).collect();
-        let mut timed: Vec<Timed> = Vec::new();
+        let mut timed: Vec<TimedOp> = Vec::new();
         for send in &room.sends {
             let seq = match send.outcome {
                 Outcome::Done => send.seq,
                 Outcome::Refused => None,
                 Outcome::Unknown => at.get(send.text).copied(),
             };
-            timed.extend(seq.map(|seq| Timed {
+            timed.extend(seq.map(|seq| TimedOp {
                 index: send.index,
                 invoke_ns: send.invoke_ns,
                 complete_ns: send.complete_ns.unwrap_or(u64::MAX),
@@ -153,7 +153,7 @@ pub(super) fn of_rooms(events: &[Event]) -> Result<BTreeMap<String, Vec<Timed>>>
                 },
             }));
         }
-        timed.extend(room.reads.iter().map(|read| Timed {
+        timed.extend(room.reads.iter().map(|read| TimedOp {
             index: read.index,
             invoke_ns: read.invoke_ns,
             complete_ns: read.complete_ns,

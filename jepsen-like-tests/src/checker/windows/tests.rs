@@ -6,10 +6,10 @@ use serde_json::json;
 
 use super::*;
 use crate::checker::register::{CAS, READ as READ_REGISTER, RegisterChecker, WRITE};
-use crate::checker::testing::Script;
+use crate::checker::testing::HistoryBuilder;
 use crate::history::{DRAIN, Kind, READ, SEND};
 
-fn windows(events: &[Event]) -> Judgement {
+fn windows(events: &[Event]) -> Findings {
     Windows.check(events).expect("the history can be judged")
 }
 
@@ -21,7 +21,7 @@ fn a_history_of_which_more_than_half_is_undecided_is_not_decided() {
 
 #[test]
 fn a_concurrent_history_passes_and_a_stale_read_does_not() {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     script.begin(1, 0, WRITE, "k").value("a").end(1, 5, Kind::Ok).rev(1);
     script
         .begin(2, 6, WRITE, "k")
@@ -50,7 +50,7 @@ fn a_concurrent_history_passes_and_a_stale_read_does_not() {
 
 #[test]
 fn a_stale_read_of_a_room_is_found_also_windows_later() {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     let length = 3 * WINDOW_OPERATIONS as u64;
     let mut page = Vec::new();
     for n in 1..=length {
@@ -88,7 +88,7 @@ fn a_stale_read_of_a_room_is_found_also_windows_later() {
 /// One write hangs while many others complete. The search must not try every order of the operations it overlaps.
 #[test]
 fn a_write_that_is_answered_late_does_not_stop_the_search() {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     let length = 10 * WINDOW_OPERATIONS as u64;
     script.begin(1, 0, WRITE, "k").value("late");
     for n in 1..length {
@@ -115,7 +115,7 @@ fn a_write_that_is_answered_late_does_not_stop_the_search() {
 /// Guards against quadratic run time: comparing all pairs of these operations would exceed the test's time-out.
 #[test]
 fn a_long_history_is_decided() {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     let rounds: u64 = if crate::is_long_run() { 500_000 } else { 100_000 };
     for n in 0..rounds {
         let (at, key) = (10 * n, if n % 2 == 0 { "k" } else { "l" });
@@ -271,7 +271,7 @@ fn corrupt(recorded: &mut [Recorded], corruption: &Corruption) {
 }
 
 fn script(recorded: &[Recorded]) -> Vec<Event> {
-    let mut script = Script::default();
+    let mut script = HistoryBuilder::default();
     for (process, this) in recorded.iter().enumerate() {
         let process = process as u64;
         // Starts get even times and ends get odd times, to avoid ties. The sweep treats a tie as concurrent, whereas

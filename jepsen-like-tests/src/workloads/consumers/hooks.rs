@@ -11,13 +11,13 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use super::{ROOMS, Reached, delivery};
+use super::{HighestSeqs, ROOMS, delivery};
 use crate::checker::consumers::HOOK;
 use crate::history::{Entry, History, Kind};
 use crate::http::Call;
 use crate::receiver::Receiver;
-use crate::workloads::Stage;
-use crate::workloads::asking::{any_node, well};
+use crate::workloads::RunContext;
+use crate::workloads::asking::{first_node, retry_until_status};
 
 /// The maximum number of requests that the receiver refuses in a row for one room. It refuses half of all requests.
 /// With an independent coin toss for each, some change in a long run would fail ten times in a row and block its room
@@ -40,17 +40,17 @@ struct ReceiverState {
     history: Arc<History>,
     /// The random number generator, and the remaining refusals for each room. Locked for one draw.
     rng: Mutex<(ChaCha8Rng, BTreeMap<String, u32>)>,
-    accepted: Reached,
+    accepted: HighestSeqs,
     /// The error of the first request that violated the API.
     first_error: OnceLock<String>,
 }
 
 impl Hooks {
-    pub(super) async fn make(stage: &Stage) -> Result<Self> {
+    pub(super) async fn create(stage: &RunContext) -> Result<Self> {
         let state = Arc::new(ReceiverState {
             history: stage.history.clone(),
             rng: Mutex::new((ChaCha8Rng::seed_from_u64(stage.seed), BTreeMap::new())),
-            accepted: Reached::default(),
+            accepted: HighestSeqs::default(),
             first_error: OnceLock::new(),
         });
         let shared = state.clone();
@@ -63,9 +63,9 @@ impl Hooks {
         let receiver = Receiver::start(stage.cluster.receiver_address(), answer).await?;
         for room in ROOMS {
             let hook = json!({ "url": receiver.url(), "room": room, "events": ["message"] });
-            well(
+            retry_until_status(
                 stage,
-                any_node(stage)?,
+                first_node(stage)?,
                 Call::put(format!("/v1/hooks/{room}"), &hook),
                 200,
             )
@@ -78,13 +78,13 @@ impl Hooks {
     }
 
     /// Waits until the receiver has accepted all sent messages, or nothing new has arrived for `SILENCE_MAX`.
-    pub(super) async fn wait_for(&self, sent: &Reached) -> Result<()> {
+    pub(super) async fn wait_for(&self, sent: &HighestSeqs) -> Result<()> {
         let (mut lacked, mut since) = (u64::MAX, Instant::now());
         while lacked > 0 && since.elapsed() < SILENCE_MAX {
             if let Some(first_error) = self.state.first_error.get() {
                 bail!("invalid hook request: {first_error}");
             }
-            let lacks = self.state.accepted.lacks(sent);
+            let lacks = self.state.accepted.lag_behind(sent);
             if lacks < lacked {
                 (lacked, since) = (lacks, Instant::now());
             }
@@ -112,7 +112,7 @@ impl ReceiverState {
             return Ok(StatusCode::INTERNAL_SERVER_ERROR);
         }
         self.history.record(process, Kind::Ok, HOOK, entry);
-        self.accepted.note(&delivery.room, delivery.seq);
+        self.accepted.observe(&delivery.room, delivery.seq);
         Ok(StatusCode::NO_CONTENT)
     }
 

@@ -8,12 +8,12 @@ use anyhow::{Context, Result, ensure};
 use rand::RngExt;
 use serde_json::json;
 
-use super::{Reached, delivery};
+use super::{HighestSeqs, delivery};
 use crate::checker::consumers::{ACK, DELIVER, Delivery, NACK, PROCESS};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call};
-use crate::workloads::Stage;
-use crate::workloads::asking::{ATTEMPT, Client, Reply};
+use crate::http::{Call, Response};
+use crate::workloads::RunContext;
+use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
 
 pub(super) const GROUP: &str = "workers";
 pub(super) const PATH: &str = "/v1/consumers/workers";
@@ -33,28 +33,28 @@ const UNFINISHED_ONE_IN: u32 = 8;
 const DROPPED_ONE_IN: u32 = 50;
 const DROPPED_WITHIN: Duration = Duration::from_millis(20);
 
-pub(super) fn make_group() -> Call {
+pub(super) fn create_group() -> Call {
     let settings = json!({ "events": ["message"], "visibility_ms": VISIBILITY_MS, "attempts_max": ATTEMPTS_MAX });
     Call::put(PATH, &settings)
 }
 
 pub(super) struct Member {
     client: Client,
-    processed: Arc<Reached>,
+    processed: Arc<HighestSeqs>,
 }
 
 /// A delivery's id and its message. The message is `None` if it belongs to another workload.
 type Item = (String, Option<Delivery>);
 
 impl Member {
-    pub(super) fn new(stage: &Arc<Stage>, number: u64, processed: Arc<Reached>) -> Self {
+    pub(super) fn new(stage: &Arc<RunContext>, number: u64, processed: Arc<HighestSeqs>) -> Self {
         let client = Client::new(stage, "member", number);
         Self { client, processed }
     }
 
     pub(super) async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
-            let dice = &mut self.client.dice;
+            let dice = &mut self.client.rng;
             let max = match dice.random_ratio(1, SMALL_ONE_IN) {
                 true => dice.random_range(1..=SMALL_BATCH_MAX),
                 false => BATCH_MAX,
@@ -64,7 +64,7 @@ impl Member {
                 false => Duration::MAX,
             };
             let batch = self.next(max, lifetime).await?;
-            if self.client.dice.random_ratio(1, UNFINISHED_ONE_IN) {
+            if self.client.rng.random_ratio(1, UNFINISHED_ONE_IN) {
                 self.abandon_batch(&batch).await?;
             } else {
                 self.process(&batch);
@@ -84,11 +84,11 @@ impl Member {
     }
 
     async fn abandon_batch(&mut self, batch: &[Item]) -> Result<()> {
-        let processed = self.client.dice.random_range(0..=batch.len());
-        let acknowledged = self.client.dice.random_range(0..=processed);
+        let processed = self.client.rng.random_range(0..=batch.len());
+        let acknowledged = self.client.rng.random_range(0..=processed);
         self.process(&batch[..processed]);
         self.reply(ACK, "ack", &batch[..acknowledged]).await?;
-        if self.client.dice.random_ratio(1, 3) {
+        if self.client.rng.random_ratio(1, 3) {
             self.reply(NACK, "nack", &batch[acknowledged..]).await?;
         }
         Ok(())
@@ -101,9 +101,9 @@ impl Member {
         self.client
             .record(Kind::Invoke, DELIVER, Entry { value, ..entry.clone() });
         let wanted = json!({ "max": max, "wait_ms": WAIT.as_millis() as u64 });
-        let asking = self
-            .client
-            .settle(node, Call::post(format!("{PATH}/next"), &wanted), WAIT, ATTEMPT);
+        let asking =
+            self.client
+                .send_until_decided(node, Call::post(format!("{PATH}/next"), &wanted), WAIT, ATTEMPT_TIMEOUT);
         let reply = tokio::time::timeout(lifetime, asking).await;
         match reply.unwrap_or_else(|_| Ok(Reply::Unknown("the member died".to_owned())))? {
             Reply::Decided(answer) => {
@@ -134,7 +134,7 @@ impl Member {
             .record(Kind::Invoke, PROCESS, Entry { value, ..entry.clone() });
         self.client.record(Kind::Ok, PROCESS, entry);
         for delivery in deliveries {
-            self.processed.note(&delivery.room, delivery.seq);
+            self.processed.observe(&delivery.room, delivery.seq);
         }
     }
 
@@ -149,7 +149,7 @@ impl Member {
         self.client.record(Kind::Invoke, f, Entry { value, ..entry.clone() });
         let ids: Vec<&String> = batch.iter().map(|(id, _)| id).collect();
         let call = Call::post(format!("{PATH}/{verb}"), &json!({ "ids": ids }));
-        match self.client.ask(node, call).await? {
+        match self.client.send(node, call).await? {
             Reply::Decided(answer) => {
                 answer.expect_status(204).context(verb.to_owned())?;
                 self.client.record(Kind::Ok, f, entry);
@@ -160,7 +160,7 @@ impl Member {
     }
 }
 
-fn items(answer: &Answer) -> Result<Vec<Item>> {
+fn items(answer: &Response) -> Result<Vec<Item>> {
     let json = answer.json()?;
     ensure!(json["lost"].is_null(), "the group has lost changes");
     let mut batch = Vec::new();

@@ -21,8 +21,8 @@ use serde_json::{Value, json};
 
 use self::hooks::Hooks;
 use self::member::{GROUP, Member, PATH};
-use super::asking::{ATTEMPT, Client, Reply, WELL, any_node, seq_of, well};
-use super::{Stage, Workload};
+use super::asking::{ATTEMPT_TIMEOUT, Client, HEALTHY_TIMEOUT, Reply, first_node, retry_until_status, seq_of};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::consumers::{Consumers as ConsumerChecker, Counters, DRAIN, Delivery, SEND};
 use crate::history::{Entry, Kind};
@@ -40,17 +40,17 @@ const THINK: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Default)]
 pub struct Consumers {
-    sent: Arc<Reached>,
-    processed: Arc<Reached>,
+    sent: Arc<HighestSeqs>,
+    processed: Arc<HighestSeqs>,
     hooks: OnceLock<Hooks>,
 }
 
 /// The highest seq seen in each room. Used only to decide when the drain can stop.
 #[derive(Debug, Default)]
-struct Reached(Mutex<BTreeMap<String, u64>>);
+struct HighestSeqs(Mutex<BTreeMap<String, u64>>);
 
-impl Reached {
-    fn note(&self, room: &str, seq: u64) {
+impl HighestSeqs {
+    fn observe(&self, room: &str, seq: u64) {
         let mut rooms = self.0.lock().expect("no holder of this lock panics");
         let highest = rooms.entry(room.to_owned()).or_default();
         *highest = seq.max(*highest);
@@ -62,7 +62,7 @@ impl Reached {
     }
 
     /// Returns the number of messages by which `self` is behind `goal`.
-    fn lacks(&self, goal: &Self) -> u64 {
+    fn lag_behind(&self, goal: &Self) -> u64 {
         ROOMS
             .iter()
             .map(|room| goal.of(room).saturating_sub(self.of(room)))
@@ -76,36 +76,36 @@ impl Workload for Consumers {
         "consumers"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "three members of a group that crash while processing, and hooks whose receiver fails half the time"
     }
 
-    fn receives(&self) -> bool {
+    fn needs_receiver(&self) -> bool {
         true
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
-        let node = any_node(stage)?;
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
+        let node = first_node(stage)?;
         for room in ROOMS {
             stage.cluster.create_room(node, room).await?;
         }
         // This retries, because a new cluster accepts groups only after its cluster version has been raised.
-        well(stage, node, member::make_group(), 200).await?;
-        let hooks = Hooks::make(stage).await?;
+        retry_until_status(stage, node, member::create_group(), 200).await?;
+        let hooks = Hooks::create(stage).await?;
         self.hooks.set(hooks).ok().context("the workload was already prepared")
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let sender = |number| send_bursts(Client::new(stage, "producer", number), self.sent.clone()).boxed();
         let member = |number| Member::new(stage, number, self.processed.clone()).work().boxed();
         (0..SENDERS).map(sender).chain((0..MEMBERS).map(member)).collect()
     }
 
     /// Consumes until all sent messages have arrived or deliveries stop. The checker reports any that are missing.
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         let mut last = Member::new(stage, MEMBERS, self.processed.clone());
         let mut came = Instant::now();
-        while self.processed.lacks(&self.sent) > 0 && came.elapsed() < WELL {
+        while self.processed.lag_behind(&self.sent) > 0 && came.elapsed() < HEALTHY_TIMEOUT {
             if last.finish_batch().await? {
                 came = Instant::now();
             }
@@ -113,10 +113,10 @@ impl Workload for Consumers {
         let hooks = self.hooks.get().context("the workload was not prepared")?;
         hooks.wait_for(&self.sent).await?;
 
-        let (mut client, node) = (Client::new(stage, "consumer-end", 0), any_node(stage)?);
+        let (mut client, node) = (Client::new(stage, "consumer-end", 0), first_node(stage)?);
         let entry = Entry::of(GROUP, node);
         client.record(Kind::Invoke, DRAIN, entry.clone());
-        let answer = well(stage, node, Call::get(PATH), 200).await?;
+        let answer = retry_until_status(stage, node, Call::get(PATH), 200).await?;
         let counters: Counters =
             serde_json::from_slice(&answer.body).with_context(|| format!("not a group: {answer}"))?;
         let value = Some(json!(counters));
@@ -129,15 +129,18 @@ impl Workload for Consumers {
     }
 }
 
-async fn send_bursts(mut client: Client, sent: Arc<Reached>) -> Result<()> {
+async fn send_bursts(mut client: Client, sent: Arc<HighestSeqs>) -> Result<()> {
     while !client.is_stopping() {
         let room = *client.pick(&ROOMS);
-        for _ in 0..client.dice.random_range(1..=BURST_MAX) {
-            let (node, text) = (client.node(), client.fresh());
+        for _ in 0..client.rng.random_range(1..=BURST_MAX) {
+            let (node, text) = (client.node(), client.unique_name());
             let (entry, value) = (Entry::of(room, node), Some(json!(text)));
             client.record(Kind::Invoke, SEND, Entry { value, ..entry.clone() });
             let call = Call::post(messages(room), &json!({ "text": text }));
-            match client.settle(node, call, Duration::ZERO, ATTEMPT).await? {
+            match client
+                .send_until_decided(node, call, Duration::ZERO, ATTEMPT_TIMEOUT)
+                .await?
+            {
                 Reply::Decided(answer) if answer.status == 201 => {
                     let seq = seq_of(&answer)?;
                     client.record(
@@ -148,7 +151,7 @@ async fn send_bursts(mut client: Client, sent: Arc<Reached>) -> Result<()> {
                             ..entry
                         },
                     );
-                    sent.note(room, seq);
+                    sent.observe(room, seq);
                 }
                 Reply::Decided(answer) => bail!("a message to a public room is answered with {answer}"),
                 reply => {

@@ -7,11 +7,11 @@ use rand::RngExt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::checker::feeds::{DRAIN_ROOMS, LOOK, READ, Told};
+use crate::checker::feeds::{DRAIN_ROOMS, FeedItem, OVERVIEW, READ};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call};
+use crate::http::{Call, Response};
 use crate::stream::{Event, Stream};
-use crate::workloads::asking::{ATTEMPT, Client, Reply, well};
+use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
 
 /// The maximum number of events read from one connection.
 const EVENTS_MAX: usize = 60;
@@ -31,7 +31,7 @@ pub(super) struct Follower {
 
 /// The events from one connection or poll, and whether the position has expired.
 struct Received {
-    events: Vec<Told>,
+    events: Vec<FeedItem>,
     is_expired: bool,
 }
 
@@ -55,12 +55,12 @@ impl Follower {
                 continue;
             };
             // Sometimes rewind to an event that was already received.
-            let position = match self.client.dice.random_range(0..100) {
+            let position = match self.client.rng.random_range(0..100) {
                 0..15 if !self.earlier.is_empty() => self.client.pick(&self.earlier).clone(),
                 _ => position,
             };
             self.client.record(Kind::Invoke, READ, Entry::of(&self.user, node));
-            let received = match self.client.dice.random_bool(0.7) {
+            let received = match self.client.rng.random_bool(0.7) {
                 true => self.stream(node, &position).await?,
                 false => self.sync(node, &position).await?,
             };
@@ -92,10 +92,10 @@ impl Follower {
 
     /// Fetches the overview, whose position the feed continues from. Returns `false` if the request failed.
     async fn fetch_overview(&mut self, node: u64) -> Result<bool> {
-        self.client.record(Kind::Invoke, LOOK, Entry::of(&self.user, node));
+        self.client.record(Kind::Invoke, OVERVIEW, Entry::of(&self.user, node));
         match self
             .client
-            .ask(node, Call::get("/v1/overview").as_user(&self.user))
+            .send(node, Call::get("/v1/overview").as_user(&self.user))
             .await?
         {
             Reply::Decided(answer) if answer.status == 200 => {
@@ -104,7 +104,7 @@ impl Follower {
                 let value = Some(json!(rooms));
                 self.client.record(
                     Kind::Ok,
-                    LOOK,
+                    OVERVIEW,
                     Entry {
                         value,
                         ..Entry::of(&self.user, node)
@@ -114,7 +114,8 @@ impl Follower {
             }
             Reply::Decided(answer) => bail!("node {node} shows no overview: {answer}"),
             Reply::NotApplied(error) | Reply::Unknown(error) => {
-                self.client.record_failure(LOOK, &self.user, Reply::NotApplied(error));
+                self.client
+                    .record_failure(OVERVIEW, &self.user, Reply::NotApplied(error));
                 Ok(false)
             }
         }
@@ -124,21 +125,21 @@ impl Follower {
         let call = Call::get(format!("/v1/stream?position={position}")).as_user(&self.user);
         let cluster = self.client.stage.cluster.clone();
         let url = cluster.url(node);
-        let opened = tokio::time::timeout(ATTEMPT, Stream::open(cluster.http(), &url, call)).await;
+        let opened = tokio::time::timeout(ATTEMPT_TIMEOUT, Stream::open(cluster.http(), &url, call)).await;
         let mut stream = match opened {
             Ok(Ok(Ok(stream))) => stream,
             Ok(Ok(Err(refused))) => return self.refused(node, &refused),
             Ok(Err(error)) => {
-                self.client.shun(node);
+                self.client.avoid(node);
                 return Ok(Err(format!("{error:#}")));
             }
             Err(_) => {
-                self.client.shun(node);
-                return Ok(Err(format!("the stream did not begin within {ATTEMPT:?}")));
+                self.client.avoid(node);
+                return Ok(Err(format!("the stream did not begin within {ATTEMPT_TIMEOUT:?}")));
             }
         };
         self.earlier.clear();
-        let events_max = self.client.dice.random_range(1..=EVENTS_MAX);
+        let events_max = self.client.rng.random_range(1..=EVENTS_MAX);
         let mut events = Vec::new();
         while events.len() < events_max && !self.client.is_stopping() {
             let event = match stream.next(SILENCE_MAX).await {
@@ -171,7 +172,7 @@ impl Follower {
     async fn sync(&mut self, node: u64, position: &str) -> Result<Result<Received, String>> {
         let wait_ms = WAIT.as_millis();
         let call = Call::get(format!("/v1/sync?position={position}&wait_ms={wait_ms}")).as_user(&self.user);
-        match self.client.ask_for(node, call, WAIT).await? {
+        match self.client.send_with_wait(node, call, WAIT).await? {
             Reply::Decided(answer) if answer.status == 200 => {
                 let (events, _) = self.parse_sync(&answer)?;
                 Ok(Ok(Received {
@@ -185,7 +186,7 @@ impl Follower {
     }
 
     /// Parses a sync response and advances the position. Returns the events and whether more are available.
-    fn parse_sync(&mut self, answer: &Answer) -> Result<(Vec<Told>, bool)> {
+    fn parse_sync(&mut self, answer: &Response) -> Result<(Vec<FeedItem>, bool)> {
         let mut json = answer.json()?;
         let mut events = Vec::new();
         self.earlier.clear();
@@ -199,7 +200,7 @@ impl Follower {
         Ok((events, take(&mut json, "more")?))
     }
 
-    fn refused(&mut self, node: u64, refused: &Answer) -> Result<Result<Received, String>> {
+    fn refused(&mut self, node: u64, refused: &Response) -> Result<Result<Received, String>> {
         ensure!(
             matches!(refused.status, 410 | 429 | 503),
             "node {node} refuses the feed of {}: {refused}",
@@ -212,7 +213,7 @@ impl Follower {
     }
 
     /// Reads the feed up to `end` from a healthy node, and then records that node's overview.
-    pub(super) async fn come_to(&mut self, node: u64, end: &str) -> Result<()> {
+    pub(super) async fn drain_to(&mut self, node: u64, end: &str) -> Result<()> {
         while self.position.is_none() {
             self.fetch_overview(node).await?;
         }
@@ -220,7 +221,7 @@ impl Follower {
             let position = self.position.clone().context("the overview sets a position")?;
             let call = Call::get(format!("/v1/sync?position={position}")).as_user(&self.user);
             self.client.record(Kind::Invoke, READ, Entry::of(&self.user, node));
-            let answer = well(&self.client.stage, node, call.min_position(end), 200).await?;
+            let answer = retry_until_status(&self.client.stage, node, call.min_position(end), 200).await?;
             let (events, more) = self.parse_sync(&answer)?;
             self.record_received(
                 node,
@@ -236,7 +237,7 @@ impl Follower {
         self.client
             .record(Kind::Invoke, DRAIN_ROOMS, Entry::of(&self.user, node));
         let call = Call::get("/v1/overview").as_user(&self.user).min_position(end);
-        let (rooms, _) = overview(&well(&self.client.stage, node, call, 200).await?)?;
+        let (rooms, _) = overview(&retry_until_status(&self.client.stage, node, call, 200).await?)?;
         let value = Some(json!(rooms));
         self.client.record(
             Kind::Ok,
@@ -255,14 +256,14 @@ fn take<T: DeserializeOwned>(json: &mut Value, field: &str) -> Result<T> {
     Ok(serde_json::from_value(found.take())?)
 }
 
-fn overview(answer: &Answer) -> Result<(Vec<Told>, String)> {
+fn overview(answer: &Response) -> Result<(Vec<FeedItem>, String)> {
     let mut json = answer.json()?;
     Ok((take(&mut json, "rooms")?, take(&mut json, "position")?))
 }
 
-fn parse_event(event: String, data: Value) -> Result<Told> {
-    let parsed: Told = serde_json::from_value(data.clone()).with_context(|| format!("{event}: {data}"))?;
-    Ok(Told { event, ..parsed })
+fn parse_event(event: String, data: Value) -> Result<FeedItem> {
+    let parsed: FeedItem = serde_json::from_value(data.clone()).with_context(|| format!("{event}: {data}"))?;
+    Ok(FeedItem { event, ..parsed })
 }
 
 /// Returns whether the error is a broken or silent connection, rather than malformed data.

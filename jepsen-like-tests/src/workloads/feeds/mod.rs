@@ -14,10 +14,10 @@ use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
 use self::follower::Follower;
-use super::asking::{Client, well};
-use super::{Stage, Workload};
+use super::asking::{Client, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
-use crate::checker::feeds::{DRAIN, Feeds as FeedChecker, Told};
+use crate::checker::feeds::{DRAIN, FeedItem, Feeds as FeedChecker};
 use crate::history::{Entry, Kind};
 use crate::http::Call;
 use crate::workload::messages;
@@ -45,35 +45,35 @@ impl Workload for Feeds {
         "feeds"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "people who talk, read, join, leave and are banned, and follow all their rooms in one feed"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         let mut client = Client::new(stage, "feed-begin", 0);
         let users: Vec<String> = (0..USERS).map(user).collect();
         for user in users.iter().map(String::as_str).chain([OWNER]) {
-            let (node, key) = (client.node(), client.fresh());
+            let (node, key) = (client.node(), client.unique_name());
             let call = Call::post("/v1/users", &json!({ "user": user }));
-            well(stage, node, call.key(&key), 201).await?;
+            retry_until_status(stage, node, call.key(&key), 201).await?;
         }
         for room in (0..ROOMS).map(room) {
-            let (node, key) = (client.node(), client.fresh());
+            let (node, key) = (client.node(), client.unique_name());
             let call = Call::post(
                 "/v1/rooms",
                 &json!({ "room": room, "kind": "public", "members": users }),
             );
-            well(stage, node, call.key(&key).as_user(OWNER), 201).await?;
+            retry_until_status(stage, node, call.key(&key).as_user(OWNER), 201).await?;
         }
         Ok(())
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let seqs: Seqs = (0..ROOMS).map(|_| AtomicU64::new(0)).collect();
         let mut clients: Vec<BoxFuture<'static, Result<()>>> = Vec::new();
         for number in 0..USERS {
             let person = Client::new(stage, "feed-person", number);
-            clients.push(Box::pin(people::live(person, user(number), seqs.clone())));
+            clients.push(Box::pin(people::simulate_user(person, user(number), seqs.clone())));
             let (positions, client) = (self.positions.clone(), Client::new(stage, "feed-reader", number));
             clients.push(Box::pin(async move {
                 let mut follower = Follower::new(client, user(number), None);
@@ -87,10 +87,12 @@ impl Workload for Feeds {
         clients
     }
 
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         let nodes = stage.cluster.ids();
         let first = *nodes.first().context("a cluster has nodes")?;
-        let position = well(stage, first, Call::get("/v1/rooms"), 200).await?.position()?;
+        let position = retry_until_status(stage, first, Call::get("/v1/rooms"), 200)
+            .await?
+            .position()?;
         for number in 0..ROOMS {
             drain_room(
                 &mut Client::new(stage, "feed-end", number),
@@ -107,7 +109,7 @@ impl Workload for Feeds {
             };
             let client = Client::new(stage, "feed-last", number);
             let mut follower = Follower::new(client, user(number), resume_from);
-            follower.come_to(node, &position).await?;
+            follower.drain_to(node, &position).await?;
         }
         Ok(())
     }
@@ -127,13 +129,13 @@ fn room(number: u64) -> String {
 
 async fn drain_room(client: &mut Client, node: u64, room: &str, position: &str) -> Result<()> {
     client.record(Kind::Invoke, DRAIN, Entry::of(room, node));
-    let mut found: Vec<Told> = Vec::new();
+    let mut found: Vec<FeedItem> = Vec::new();
     loop {
         let after = found.last().and_then(|last| last.seq).unwrap_or_default();
         let path = format!("{}?level=local&after={after}&limit={DRAIN_PAGE}", messages(room));
-        let page = well(&client.stage, node, Call::get(path).min_position(position), 200).await?;
+        let page = retry_until_status(&client.stage, node, Call::get(path).min_position(position), 200).await?;
         let mut page = page.json()?;
-        let shown: Vec<Told> = serde_json::from_value(page["messages"].take())?;
+        let shown: Vec<FeedItem> = serde_json::from_value(page["messages"].take())?;
         let is_last = shown.is_empty() || page["more_after"] == Value::Bool(false);
         found.extend(shown);
         if is_last {

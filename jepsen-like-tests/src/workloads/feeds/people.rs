@@ -9,11 +9,11 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{OWNER, ROOMS, Seqs, USERS, room, user};
-use crate::checker::feeds::{BAN, SEEN};
+use crate::checker::feeds::{BAN, RECEIPT};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call, encoded};
+use crate::http::{Call, Response, encoded};
 use crate::workload::messages;
-use crate::workloads::asking::{ATTEMPT, Client, Reply};
+use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
 
 const THINK: Duration = Duration::from_millis(300);
 /// The maximum length of a ban, and the maximum pause between two bans.
@@ -22,19 +22,19 @@ const BAN_DURATION_MAX: Duration = Duration::from_secs(1);
 const RECENT: usize = 10;
 
 /// Simulates one user, who sends, mentions, edits, redacts, reacts, reads, leaves and rejoins.
-pub(super) async fn live(mut client: Client, me: String, seqs: Seqs) -> Result<()> {
+pub(super) async fn simulate_user(mut client: Client, me: String, seqs: Seqs) -> Result<()> {
     let mut mine: Vec<(u64, u64)> = Vec::new();
     while !client.is_stopping() {
         client.pause(THINK).await;
-        let number = client.dice.random_range(0..ROOMS);
+        let number = client.rng.random_range(0..ROOMS);
         let (name, last) = (room(number), &seqs[usize::try_from(number)?]);
-        let (node, text) = (client.node(), client.fresh());
+        let (node, text) = (client.node(), client.unique_name());
         let seen = last.load(Ordering::Relaxed);
         let recent = mine.len().saturating_sub(RECENT);
         let own = (!mine.is_empty()).then(|| *client.pick(&mine[recent..]));
-        let call = match (client.dice.random_range(0..100), own) {
+        let call = match (client.rng.random_range(0..100), own) {
             (0..25, _) if seen > 0 => {
-                let seq = client.dice.random_range(seen.saturating_sub(5).max(1)..=seen);
+                let seq = client.rng.random_range(seen.saturating_sub(5).max(1)..=seen);
                 read(&mut client, node, &name, &me, seq).await?;
                 continue;
             }
@@ -61,7 +61,9 @@ pub(super) async fn live(mut client: Client, me: String, seqs: Seqs) -> Result<(
             }
         };
         let is_message = call.method == Method::POST;
-        let reply = client.settle(node, call.as_user(&me), Duration::ZERO, ATTEMPT).await?;
+        let reply = client
+            .send_until_decided(node, call.as_user(&me), Duration::ZERO, ATTEMPT_TIMEOUT)
+            .await?;
         if let Reply::Decided(answer) = &reply
             && answer.status == 201
             && is_message
@@ -82,11 +84,11 @@ fn member(room: &str, user: &str) -> String {
 
 /// Returns one random user to mention in a third of the cases, and none otherwise. The user may have left the room.
 fn mentions(client: &mut Client) -> Vec<String> {
-    let number = client.dice.random_range(0..3 * USERS);
+    let number = client.rng.random_range(0..3 * USERS);
     (number < USERS).then(|| user(number)).into_iter().collect()
 }
 
-fn number_in(answer: &Answer, field: &str) -> Result<u64> {
+fn number_in(answer: &Response, field: &str) -> Result<u64> {
     let number = answer.json()?.get(field).and_then(Value::as_u64);
     number.ok_or_else(|| anyhow::anyhow!("no {field}: {answer}"))
 }
@@ -98,11 +100,14 @@ async fn read(client: &mut Client, node: u64, room: &str, me: &str, seq: u64) ->
         seq: seq_read,
         ..Entry::of(room, node)
     };
-    client.record(Kind::Invoke, SEEN, entry);
+    client.record(Kind::Invoke, RECEIPT, entry);
     let call = Call::put(format!("/v1/rooms/{}/receipts", encoded(room)), &json!({ "read": seq }));
-    match client.settle(node, call.as_user(me), Duration::ZERO, ATTEMPT).await? {
-        Reply::Decided(answer) if answer.status == 204 => client.record(Kind::Ok, SEEN, Entry::of(room, node)),
-        reply => client.record_failure(SEEN, room, reply),
+    match client
+        .send_until_decided(node, call.as_user(me), Duration::ZERO, ATTEMPT_TIMEOUT)
+        .await?
+    {
+        Reply::Decided(answer) if answer.status == 204 => client.record(Kind::Ok, RECEIPT, Entry::of(room, node)),
+        reply => client.record_failure(RECEIPT, room, reply),
     }
     Ok(())
 }
@@ -113,8 +118,8 @@ pub(super) async fn ban(mut client: Client) -> Result<()> {
     while !client.is_stopping() {
         client.pause(BAN_DURATION_MAX).await;
         let (user, room) = (
-            user(client.dice.random_range(0..USERS)),
-            room(client.dice.random_range(0..ROOMS)),
+            user(client.rng.random_range(0..USERS)),
+            room(client.rng.random_range(0..ROOMS)),
         );
         let node = client.node();
         let value = Some(json!(user));
@@ -148,11 +153,7 @@ pub(super) async fn ban(mut client: Client) -> Result<()> {
                     },
                 );
             }
-            None => client.record_failure(
-                BAN,
-                &room,
-                Reply::Unknown("the ban's rev range is unknown".to_owned()),
-            ),
+            None => client.record_failure(BAN, &room, Reply::Unknown("the ban's rev range is unknown".to_owned())),
         }
         ask(&mut client, Call::new(Method::DELETE, path)).await?;
     }
@@ -161,12 +162,14 @@ pub(super) async fn ban(mut client: Client) -> Result<()> {
 
 async fn ask(client: &mut Client, call: Call) -> Result<Reply> {
     let node = client.node();
-    client.settle(node, call.as_user(OWNER), Duration::ZERO, ATTEMPT).await
+    client
+        .send_until_decided(node, call.as_user(OWNER), Duration::ZERO, ATTEMPT_TIMEOUT)
+        .await
 }
 
 /// Sends a message as the owner and returns its rev, or `None` if it was not acknowledged.
 async fn send_marker(client: &mut Client, room: &str) -> Result<Option<u64>> {
-    let text = client.fresh();
+    let text = client.unique_name();
     match ask(client, Call::post(messages(room), &json!({ "text": text }))).await? {
         Reply::Decided(answer) if answer.status == 201 => Ok(Some(number_in(&answer, "rev")?)),
         _ => Ok(None),

@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 
 use super::fence::Fence;
 use super::holder::Hold;
-use super::{Manners, lock, lock_path};
-use crate::checker::locks::{ACQUIRE, Acquire, Granted, Holder, LOOK, Seen};
+use super::{LockParams, lock, lock_path};
+use crate::checker::locks::{ACQUIRE, Acquire, Granted, Holder, LockState, READ};
 use crate::history::{Entry, Kind};
 use crate::http::Call;
-use crate::workloads::asking::{ATTEMPT, Client, Reply};
+use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
 
 /// The maximum pause between two attempts of a contender, and between two reads of the observer.
 const THINK: Duration = Duration::from_millis(60);
@@ -23,17 +23,17 @@ const CANCEL_AFTER: Duration = Duration::from_millis(600);
 
 pub(super) struct Contender {
     pub(super) client: Client,
-    pub(super) manners: Manners,
+    pub(super) manners: LockParams,
     pub(super) fence: Arc<Fence>,
 }
 
 impl Contender {
     pub(super) async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
-            let number = self.client.dice.random_range(0..self.manners.locks);
+            let number = self.client.rng.random_range(0..self.manners.locks);
             let lock = lock(&self.manners, number);
             let asked = Acquire {
-                owner: self.client.fresh(),
+                owner: self.client.unique_name(),
                 ttl_ms: *self.client.pick(self.manners.ttls_ms),
                 wait_ms: *self.client.pick(self.manners.waits_ms),
             };
@@ -71,15 +71,17 @@ impl Contender {
         );
         let wait = Duration::from_millis(asked.wait_ms);
         let call = Call::put(lock_path(lock), &json!(asked));
-        let reply = if asked.wait_ms > 0 && self.client.dice.random_bool(CANCEL_PROBABILITY) {
-            let cancel = CANCEL_AFTER.mul_f64(self.client.dice.random_range(0.0..1.0));
+        let reply = if asked.wait_ms > 0 && self.client.rng.random_bool(CANCEL_PROBABILITY) {
+            let cancel = CANCEL_AFTER.mul_f64(self.client.rng.random_range(0.0..1.0));
             // Dropping the request closes its connection.
-            match tokio::time::timeout(cancel, self.client.ask_for(node, call, wait)).await {
+            match tokio::time::timeout(cancel, self.client.send_with_wait(node, call, wait)).await {
                 Ok(reply) => reply?,
                 Err(_) => Reply::Unknown("cancelled".to_owned()),
             }
         } else {
-            self.client.settle(node, call, wait, ATTEMPT).await?
+            self.client
+                .send_until_decided(node, call, wait, ATTEMPT_TIMEOUT)
+                .await?
         };
         match reply {
             Reply::Decided(answer) if answer.status == 200 => {
@@ -107,28 +109,28 @@ impl Contender {
 }
 
 /// Reads the state of random locks until the run stops.
-pub(super) async fn look_on(mut client: Client, manners: Manners) -> Result<()> {
+pub(super) async fn observe(mut client: Client, manners: LockParams) -> Result<()> {
     while !client.is_stopping() {
-        let number = client.dice.random_range(0..manners.locks);
+        let number = client.rng.random_range(0..manners.locks);
         let (lock, node) = (lock(&manners, number), client.node());
         let entry = Entry {
             key: Some(lock.clone()),
             node: Some(node),
             ..Entry::default()
         };
-        client.record(Kind::Invoke, LOOK, entry.clone());
-        match client.ask(node, Call::get(lock_path(&lock))).await? {
+        client.record(Kind::Invoke, READ, entry.clone());
+        match client.send(node, Call::get(lock_path(&lock))).await? {
             Reply::Decided(answer) if answer.status == 200 => {
                 let value = Some(json!(parse_lock(&answer.json()?)?));
-                client.record(Kind::Ok, LOOK, Entry { value, ..entry });
+                client.record(Kind::Ok, READ, Entry { value, ..entry });
             }
             // No client has requested this lock yet.
             Reply::Decided(answer) if answer.status == 404 => {
-                client.record_failure(LOOK, &lock, Reply::Decided(answer));
+                client.record_failure(READ, &lock, Reply::Decided(answer));
             }
-            Reply::Decided(answer) => bail!("{LOOK}: {answer}"),
+            Reply::Decided(answer) => bail!("{READ}: {answer}"),
             Reply::NotApplied(error) | Reply::Unknown(error) => {
-                client.record_failure(LOOK, &lock, Reply::NotApplied(error));
+                client.record_failure(READ, &lock, Reply::NotApplied(error));
                 client.back_off().await;
             }
         }
@@ -137,7 +139,7 @@ pub(super) async fn look_on(mut client: Client, manners: Manners) -> Result<()> 
     Ok(())
 }
 
-fn parse_lock(shown: &Value) -> Result<Seen> {
+fn parse_lock(shown: &Value) -> Result<LockState> {
     let owner = |of: &Value| of.get("owner").and_then(Value::as_str).map(str::to_owned);
     let list = |field: &str| {
         shown
@@ -160,7 +162,7 @@ fn parse_lock(shown: &Value) -> Result<Seen> {
         .iter()
         .map(|waiter| owner(waiter).context("a waiter without an owner"));
     let last_token = shown.get("last_token").and_then(Value::as_u64);
-    Ok(Seen {
+    Ok(LockState {
         holder: holder.transpose()?,
         queue: queue.collect::<Result<_>>()?,
         last_token: last_token.with_context(|| format!("no last_token: {shown}"))?,

@@ -9,12 +9,12 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::fence::Fence;
-use super::{Manners, counted, counter, counter_path, lock_path};
-use crate::checker::locks::{FENCE, LOST, RELEASE, RENEW, Under};
+use super::{LockParams, counter, counter_path, counter_value, lock_path};
+use crate::checker::locks::{FENCE, LOST, RELEASE, RENEW, TokenRequest};
 use crate::checker::updates::{ADD, Added, Addition};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call, encoded};
-use crate::workloads::asking::{ATTEMPT, Client, Reply};
+use crate::http::{Call, Response, encoded};
+use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
 
 /// The maximum number of actions while holding a lock.
 const ACTIONS_MAX: u64 = 4;
@@ -25,7 +25,7 @@ const LONG_PAUSE: f64 = 1.6;
 
 pub(super) struct Hold<'a> {
     pub(super) client: &'a mut Client,
-    pub(super) manners: Manners,
+    pub(super) manners: LockParams,
     pub(super) fence: &'a Fence,
     pub(super) lock: &'a str,
     pub(super) token: u64,
@@ -43,10 +43,10 @@ enum Next {
 
 impl Hold<'_> {
     pub(super) async fn work(mut self) -> Result<()> {
-        let actions = self.client.dice.random_range(1..=ACTIONS_MAX);
+        let actions = self.client.rng.random_range(1..=ACTIONS_MAX);
         let mut next = Next::Continue;
         for _ in 0..actions {
-            next = match self.client.dice.random_range(0..10) {
+            next = match self.client.rng.random_range(0..10) {
                 0..3 => self.renew().await?,
                 3..5 => self.write_to_fence(),
                 _ => self.add().await?,
@@ -55,7 +55,7 @@ impl Hold<'_> {
                 break;
             }
         }
-        if next != Next::Lost && !self.client.dice.random_bool(ABANDON_PROBABILITY) {
+        if next != Next::Lost && !self.client.rng.random_bool(ABANDON_PROBABILITY) {
             self.release().await?;
         }
         Ok(())
@@ -74,29 +74,32 @@ impl Hold<'_> {
         // Without a ttl, the lock is renewed with its previous ttl.
         let ttl_ms = self
             .client
-            .dice
+            .rng
             .random_bool(0.5)
             .then(|| u64::try_from(self.ttl.as_millis()))
             .transpose()?;
-        let under = Under { token, ttl_ms };
+        let under = TokenRequest { token, ttl_ms };
         let entry = self.entry(self.lock, node);
         let value = Some(json!(under));
         self.client
             .record(Kind::Invoke, RENEW, Entry { value, ..entry.clone() });
         let call = Call::post(format!("{}/renew", lock_path(self.lock)), &json!(under));
         // Renew without an idempotency key, as the API's documentation advises.
-        let reply = self.client.ask(node, call).await?;
+        let reply = self.client.send(node, call).await?;
         self.end(RENEW, entry, reply, 200, |_| Ok((None, None)))
     }
 
     async fn release(&mut self) -> Result<()> {
         let (node, token) = (self.client.node(), self.token);
         let entry = self.entry(self.lock, node);
-        let value = Some(json!(Under { token, ttl_ms: None }));
+        let value = Some(json!(TokenRequest { token, ttl_ms: None }));
         self.client
             .record(Kind::Invoke, RELEASE, Entry { value, ..entry.clone() });
         let call = Call::new(Method::DELETE, format!("{}?token={token}", lock_path(self.lock)));
-        let reply = self.client.settle(node, call, Duration::ZERO, ATTEMPT).await?;
+        let reply = self
+            .client
+            .send_until_decided(node, call, Duration::ZERO, ATTEMPT_TIMEOUT)
+            .await?;
         self.end(RELEASE, entry, reply, 204, |_| Ok((None, None)))?;
         Ok(())
     }
@@ -109,7 +112,7 @@ impl Hold<'_> {
         let entry = self.entry(&counter, node);
         let value = Some(json!(Addition { lock, token, is_fenced }));
         self.client.record(Kind::Invoke, ADD, Entry { value, ..entry.clone() });
-        let read = match self.client.ask(node, Call::get(counter_path(&counter))).await? {
+        let read = match self.client.send(node, Call::get(counter_path(&counter))).await? {
             Reply::Decided(answer) if answer.status == 200 => answer,
             Reply::Decided(answer) => bail!("failed to read an existing counter: {answer}"),
             // Only the read failed, so nothing was written.
@@ -118,8 +121,8 @@ impl Hold<'_> {
                 return Ok(Next::Continue);
             }
         };
-        let from = counted(&read)?;
-        if self.client.dice.random_bool(self.manners.long_pauses) {
+        let from = counter_value(&read)?;
+        if self.client.rng.random_bool(self.manners.long_pause_probability) {
             tokio::time::sleep(self.ttl.mul_f64(LONG_PAUSE)).await;
         }
         let body = json!({ "display_name": (from + 1).to_string() });
@@ -127,13 +130,16 @@ impl Hold<'_> {
         if is_fenced {
             call = call.header("If-Lock", format!("{};token={token}", encoded(self.lock)));
         }
-        let reply = self.client.settle(node, call, Duration::ZERO, ATTEMPT).await?;
+        let reply = self
+            .client
+            .send_until_decided(node, call, Duration::ZERO, ATTEMPT_TIMEOUT)
+            .await?;
         self.end(ADD, entry, reply, 200, |answer| {
             let rev = answer.json()?.get("rev").and_then(Value::as_u64);
             let rev = rev.with_context(|| format!("no rev: {answer}"))?;
             // A replayed response shows the counter's current state. If the counter has changed since, the rev of this
             // write is unknown.
-            let rev = (counted(answer)? == from + 1).then_some(rev);
+            let rev = (counter_value(answer)? == from + 1).then_some(rev);
             Ok((Some(json!(Added { from })), rev))
         })
     }
@@ -144,7 +150,7 @@ impl Hold<'_> {
             key: Some(self.lock.to_owned()),
             ..Entry::default()
         };
-        let value = Some(json!(Under { token, ttl_ms: None }));
+        let value = Some(json!(TokenRequest { token, ttl_ms: None }));
         self.client
             .record(Kind::Invoke, FENCE, Entry { value, ..entry.clone() });
         let seq = self.fence.write(self.lock, token);
@@ -160,7 +166,7 @@ impl Hold<'_> {
         entry: Entry,
         reply: Reply,
         status: u16,
-        done: impl FnOnce(&Answer) -> Result<(Option<Value>, Option<u64>)>,
+        done: impl FnOnce(&Response) -> Result<(Option<Value>, Option<u64>)>,
     ) -> Result<Next> {
         match reply {
             Reply::Decided(answer) if answer.status == status => {

@@ -16,17 +16,17 @@ use serde_json::{Value, json};
 
 use self::contender::Contender;
 use self::fence::Fence;
-use super::asking::{ATTEMPT, Client, Reply, well};
-use super::{Stage, Workload};
+use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
+use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::locks::{DRAIN as DRAIN_LOCK, LockChecker};
 use crate::checker::updates::{DRAIN as DRAIN_COUNTER, Updates};
 use crate::history::{Entry, Kind};
-use crate::http::{Answer, Call, encoded};
+use crate::http::{Call, Response, encoded};
 
 /// The parameters of a lock workload.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Manners {
+pub(super) struct LockParams {
     /// The prefix of the workload's lock names, which its counter names also contain.
     name: &'static str,
     locks: u64,
@@ -38,10 +38,10 @@ pub(super) struct Manners {
     is_fenced: bool,
     /// The probability that a client pauses for longer than the ttl between reading and writing, as in a long garbage
     /// collection.
-    long_pauses: f64,
+    long_pause_probability: f64,
 }
 
-const FENCED: Manners = Manners {
+const FENCED: LockParams = LockParams {
     name: "lock",
     locks: 3,
     contenders: 6,
@@ -49,17 +49,17 @@ const FENCED: Manners = Manners {
     ttls_ms: &[500, 1000, 2000],
     waits_ms: &[0, 400, 3000],
     is_fenced: true,
-    long_pauses: 0.08,
+    long_pause_probability: 0.08,
 };
 
-const UNFENCED: Manners = Manners {
+const UNFENCED: LockParams = LockParams {
     name: "unfenced",
     locks: 1,
     contenders: 3,
     ttls_ms: &[300],
     waits_ms: &[3000],
     is_fenced: false,
-    long_pauses: 0.3,
+    long_pause_probability: 0.3,
 };
 
 /// How long the drain waits for a lock. It covers the longest ttl plus an election.
@@ -80,19 +80,19 @@ impl Workload for Locks {
         "locks"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "contenders for a few locks that renew, release, are cancelled or paused, and count under If-Lock"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         prepare(FENCED, stage).await
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         clients(FENCED, stage)
     }
 
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         drain(FENCED, stage).await
     }
 
@@ -107,19 +107,19 @@ impl Workload for UnfencedLocks {
         "locks-unfenced"
     }
 
-    fn about(&self) -> &'static str {
+    fn description(&self) -> &'static str {
         "a control that must fail: holders that are paused beyond the ttl, and counters without fencing"
     }
 
-    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
         prepare(UNFENCED, stage).await
     }
 
-    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+    fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         clients(UNFENCED, stage)
     }
 
-    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+    async fn drain(&self, stage: &Arc<RunContext>) -> Result<()> {
         drain(UNFENCED, stage).await
     }
 
@@ -128,7 +128,7 @@ impl Workload for UnfencedLocks {
     }
 }
 
-fn lock(manners: &Manners, number: u64) -> String {
+fn lock(manners: &LockParams, number: u64) -> String {
     format!("{}-{number}", manners.name)
 }
 
@@ -146,24 +146,26 @@ fn lock_path(lock: &str) -> String {
 }
 
 /// Returns the counter's value from a response.
-fn counted(answer: &Answer) -> Result<u64> {
+fn counter_value(answer: &Response) -> Result<u64> {
     let user = answer.json()?;
     let shown = user.get("display_name").and_then(Value::as_str);
     let shown = shown.with_context(|| format!("a counter without a value: {answer}"))?;
-    shown.parse().with_context(|| format!("the counter is not a number: {answer}"))
+    shown
+        .parse()
+        .with_context(|| format!("the counter is not a number: {answer}"))
 }
 
-async fn prepare(manners: Manners, stage: &Arc<Stage>) -> Result<()> {
+async fn prepare(manners: LockParams, stage: &Arc<RunContext>) -> Result<()> {
     let mut client = Client::new(stage, &format!("{}-begin", manners.name), 0);
     for lock in (0..manners.locks).map(|number| lock(&manners, number)) {
         let (node, key) = (client.node(), format!("begin-{lock}"));
         let call = Call::post("/v1/users", &json!({ "user": counter(&lock), "display_name": "0" }));
-        well(stage, node, call.key(&key), 201).await?;
+        retry_until_status(stage, node, call.key(&key), 201).await?;
     }
     Ok(())
 }
 
-fn clients(manners: Manners, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+fn clients(manners: LockParams, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
     let fence = Arc::new(Fence::default());
     let mut clients: Vec<BoxFuture<'static, Result<()>>> = Vec::new();
     for number in 0..manners.contenders {
@@ -177,13 +179,13 @@ fn clients(manners: Manners, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Resul
     }
     if manners.is_fenced {
         let onlooker = Client::new(stage, "onlooker", 0);
-        clients.push(Box::pin(contender::look_on(onlooker, manners)));
+        clients.push(Box::pin(contender::observe(onlooker, manners)));
     }
     clients
 }
 
 /// Checks that each lock can be acquired after the faults, and reads each counter's final value.
-async fn drain(manners: Manners, stage: &Arc<Stage>) -> Result<()> {
+async fn drain(manners: LockParams, stage: &Arc<RunContext>) -> Result<()> {
     for number in 0..manners.locks {
         let lock = lock(&manners, number);
         let mut client = Client::new(stage, &format!("{}-end", manners.name), number);
@@ -195,9 +197,12 @@ async fn drain(manners: Manners, stage: &Arc<Stage>) -> Result<()> {
         };
         client.record(Kind::Invoke, DRAIN_LOCK, entry(&lock));
         let wait_ms = u64::try_from(DRAIN_WAIT.as_millis())?;
-        let ask = json!({ "owner": client.fresh(), "ttl_ms": 500, "wait_ms": wait_ms });
+        let ask = json!({ "owner": client.unique_name(), "ttl_ms": 500, "wait_ms": wait_ms });
         let call = Call::put(lock_path(&lock), &ask);
-        match client.settle(node, call, DRAIN_WAIT, ATTEMPT).await? {
+        match client
+            .send_until_decided(node, call, DRAIN_WAIT, ATTEMPT_TIMEOUT)
+            .await?
+        {
             Reply::Decided(answer) if answer.status == 200 => {
                 let token = answer
                     .json()?
@@ -206,14 +211,16 @@ async fn drain(manners: Manners, stage: &Arc<Stage>) -> Result<()> {
                     .context("a grant without a token")?;
                 client.record(Kind::Ok, DRAIN_LOCK, entry(&lock));
                 let release = Call::new(Method::DELETE, format!("{}?token={token}", lock_path(&lock)));
-                client.settle(node, release, Duration::ZERO, ATTEMPT).await?;
+                client
+                    .send_until_decided(node, release, Duration::ZERO, ATTEMPT_TIMEOUT)
+                    .await?;
             }
             reply => client.record_failure(DRAIN_LOCK, &lock, reply),
         }
         let counter = counter(&lock);
         client.record(Kind::Invoke, DRAIN_COUNTER, entry(&counter));
-        let answer = well(stage, node, Call::get(counter_path(&counter)), 200).await?;
-        let value = Some(json!(counted(&answer)?));
+        let answer = retry_until_status(stage, node, Call::get(counter_path(&counter)), 200).await?;
+        let value = Some(json!(counter_value(&answer)?));
         client.record(
             Kind::Ok,
             DRAIN_COUNTER,

@@ -13,7 +13,7 @@ use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use tokio::net::TcpListener;
 
-use super::{RUN_TIMEOUT, text};
+use super::{RUN_TIMEOUT, path_str};
 use crate::CLUSTER_VERSION;
 
 /// The unit that the load balancer distributes among the nodes.
@@ -75,8 +75,8 @@ async fn backups_and_snapshots_reach_their_node() {
         let url = balancer(&cluster, balancing).await;
         let place = cluster.folder().join(format!("{balancing:?}"));
         for words in [
-            &["backup", "create", text(&place)][..],
-            &["backup", "verify", text(&place)],
+            &["backup", "create", path_str(&place)][..],
+            &["backup", "verify", path_str(&place)],
             &["node", "snapshot"],
             &["node", "snapshot", "3"],
         ] {

@@ -2,27 +2,33 @@
 
 use jiff::Timestamp;
 use quorate_torture::cli;
-use quorate_torture::cluster::{Cluster, WrongClock};
+use quorate_torture::cluster::{Cluster, SkewedClock};
 use quorate_torture::http::Call;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::{RUN_TIMEOUT, lock_token, quorate, text};
+use super::{RUN_TIMEOUT, lock_token, path_str, quorate};
 use crate::CLUSTER_VERSION;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
-    let Some(clock) = WrongClock::off_by("+40d") else {
+    let Some(clock) = SkewedClock::off_by("+40d") else {
         return println!("SKIPPED backup::clocks: libfaketime is not installed (Debian: faketime)");
     };
-    let cluster = Cluster::options().tls(false).wrong_clock(3, clock);
+    let cluster = Cluster::options().tls(false).skewed_clock(3, clock);
     let cluster = cluster.start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let place = cluster.folder().join("backups");
-    let create = ["backup", "create", text(&place), "--endpoints", &cluster.node(3).url()];
+    let create = [
+        "backup",
+        "create",
+        path_str(&place),
+        "--endpoints",
+        &cluster.node(3).url(),
+    ];
     let made = cli::run(cluster.bare_cli(&create), RUN_TIMEOUT).await.unwrap();
     assert_eq!(made.code, Some(0), "{made:?}");
-    let verified = quorate(&cluster, &["backup", "verify", text(&place), "--output", "json"], 0).await;
+    let verified = quorate(&cluster, &["backup", "verify", path_str(&place), "--output", "json"], 0).await;
     let verified: Value = serde_json::from_str(&verified.stdout).unwrap();
     let taken_at: Timestamp = verified["taken_at"].as_str().unwrap().parse().unwrap();
     assert_eq!(Timestamp::now().duration_since(taken_at).as_hours(), 0, "{verified}");
@@ -34,7 +40,7 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_room(1, "early").await.unwrap();
     let place = old.folder().join("backups");
-    let create = ["backup", "create", text(&place), "--keep", "1"];
+    let create = ["backup", "create", path_str(&place), "--keep", "1"];
     quorate(&old, &create, 0).await;
 
     // Make the backup look as if release c424683 had taken it on a machine whose clock was far ahead.
@@ -52,7 +58,12 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
 
     let token = lock_token(&old, 1, "after").await;
     let data = old.folder().join("new/node-1");
-    let restored = quorate(&old, &["backup", "restore", text(&place), "--data-dir", text(&data)], 0).await;
+    let restored = quorate(
+        &old,
+        &["backup", "restore", path_str(&place), "--data-dir", path_str(&data)],
+        0,
+    )
+    .await;
     assert!(restored.stderr.contains("in the future"), "{restored:?}");
     let new = Cluster::options().nodes(1).data(data.parent().unwrap());
     let new = new.start().await.unwrap();
@@ -61,5 +72,5 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
 
     quorate(&old, &create, 0).await;
     assert!(!future.exists());
-    quorate(&old, &["backup", "verify", text(&place)], 0).await;
+    quorate(&old, &["backup", "verify", path_str(&place)], 0).await;
 }

@@ -7,19 +7,19 @@ use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use serde_json::Value;
 
-use super::stores::{name, start};
-use super::{Handling, KEY_ID, PLACE, SECRET};
-use crate::SOON;
+use super::stores::{backup_name, start};
+use super::{DESTINATION, Handling, KEY_ID, SECRET};
+use crate::WAIT_LIMIT;
 
-const CREATE: [&str; 5] = ["backup", "create", PLACE, "--output", "json"];
-const LIST: [&str; 5] = ["backup", "list", PLACE, "--output", "json"];
+const CREATE: [&str; 5] = ["backup", "create", DESTINATION, "--output", "json"];
+const LIST: [&str; 5] = ["backup", "list", DESTINATION, "--output", "json"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_archived_backup_stays_and_hides_no_other() {
     let (cluster, store) = start().await;
     let mut names = Vec::new();
     for _ in 0..2 {
-        names.push(name(&store.quorate(&cluster, &CREATE, 0).await.stdout));
+        names.push(backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout));
     }
     // Archive the newest backup, because `create` reads that one too.
     let archived = names[1].clone();
@@ -28,7 +28,7 @@ async fn an_archived_backup_stays_and_hides_no_other() {
         false => Handling::Serve,
     });
     let keep = [&CREATE[..], &["--keep", "1"]].concat();
-    names.push(name(&store.quorate(&cluster, &keep, 1).await.stdout));
+    names.push(backup_name(&store.quorate(&cluster, &keep, 1).await.stdout));
 
     let listed = store.quorate(&cluster, &LIST, 1).await;
     assert!(listed.stderr.contains("InvalidObjectState"), "{listed:?}");
@@ -63,7 +63,7 @@ async fn a_busy_store_is_retried_but_not_for_each_backup() {
     });
     let mut list = store.command(&cluster, &LIST);
     list.env("AWS_MAX_ATTEMPTS", "2");
-    let listed = cli::run(list, SOON).await.unwrap();
+    let listed = cli::run(list, WAIT_LIMIT).await.unwrap();
     assert!(listed.code == Some(1) && listed.stdout.is_empty(), "{listed:?}");
     assert_eq!(requests.load(Ordering::Relaxed), 1 + 2 + 2);
 }
@@ -85,14 +85,14 @@ async fn stray_keys_and_white_space_do_no_harm_and_a_web_page_is_no_listing() {
         .env("AWS_ENDPOINT_URL", format!("{}\n", store.url))
         .env("AWS_ACCESS_KEY_ID", format!("{KEY_ID}\r"))
         .env("AWS_SECRET_ACCESS_KEY", format!("{SECRET}\r\n"));
-    let made = cli::run(create, SOON).await.unwrap();
+    let made = cli::run(create, WAIT_LIMIT).await.unwrap();
     assert_eq!(made.code, Some(0), "{made:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_marker_is_deleted_with_its_backup() {
     let (cluster, store) = start().await;
-    let first = name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
+    let first = backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
     let folder = store.root.join("backups/chat").join(&first);
     // This server does not list folder markers, so fake the listing that follows the deletion of the last file.
     let marker = format!(
@@ -132,7 +132,7 @@ async fn the_authority_in_aws_ca_bundle_is_trusted() {
             .env("AWS_ACCESS_KEY_ID", KEY_ID)
             .env("AWS_SECRET_ACCESS_KEY", SECRET)
             .env("AWS_CA_BUNDLE", bundle);
-        let listed = cli::run(list, SOON).await.unwrap();
+        let listed = cli::run(list, WAIT_LIMIT).await.unwrap();
         let said = if is_trusted { "status code: 4" } else { "AWS_CA_BUNDLE" };
         assert!(
             listed.stderr.contains(said) && !listed.stderr.contains("retrying"),

@@ -6,9 +6,9 @@ use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use serde_json::Value;
 
-use super::{Handling, PLACE, Store};
-use crate::backup::{quorate, text};
-use crate::{CLUSTER_VERSION, SOON};
+use super::{DESTINATION, Handling, Store};
+use crate::backup::{path_str, quorate};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 pub(super) async fn start() -> (Cluster, Store) {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
@@ -18,7 +18,7 @@ pub(super) async fn start() -> (Cluster, Store) {
     (cluster, store)
 }
 
-pub(super) fn name(stdout: &str) -> String {
+pub(super) fn backup_name(stdout: &str) -> String {
     let printed: Value = serde_json::from_str(stdout).unwrap();
     printed["backup"].as_str().unwrap().to_owned()
 }
@@ -28,24 +28,24 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
     let (cluster, store) = start().await;
     let place = "s3://backups/café ~1/[50%]";
     let escaped = store.root.join("backups/caf%C3%A9 %7E1/%5B50%25%5D");
-    let old = ["backup", "create", text(&escaped), "--output", "json"];
-    let first = name(&quorate(&cluster, &old, 0).await.stdout);
+    let old = ["backup", "create", path_str(&escaped), "--output", "json"];
+    let first = backup_name(&quorate(&cluster, &old, 0).await.stdout);
     cluster.create_room(1, "later").await.unwrap();
-    let second = name(&quorate(&cluster, &old, 0).await.stdout);
+    let second = backup_name(&quorate(&cluster, &old, 0).await.stdout);
     // The last release did not find earlier backups under such a prefix, so a wrong clock could put the names out of
     // order.
     let misnamed = "quorate-20550505T050505Z";
     std::fs::rename(escaped.join(first), escaped.join(misnamed)).unwrap();
 
     let verify = ["backup", "verify", place, "--output", "json"];
-    assert_eq!(name(&store.quorate(&cluster, &verify, 0).await.stdout), second);
+    assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), second);
     let data = cluster.folder().join("restored");
-    let restore = ["backup", "restore", place, misnamed, "--data-dir", text(&data)];
+    let restore = ["backup", "restore", place, misnamed, "--data-dir", path_str(&data)];
     store.quorate(&cluster, &restore, 0).await;
 
     let create = ["backup", "create", place, "--keep", "2", "--output", "json"];
-    let third = name(&store.quorate(&cluster, &create, 0).await.stdout);
-    assert_eq!(name(&store.quorate(&cluster, &verify, 0).await.stdout), third);
+    let third = backup_name(&store.quorate(&cluster, &create, 0).await.stdout);
+    assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), third);
     let folders = [
         escaped.join(misnamed),
         escaped.join(second),
@@ -58,12 +58,12 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_locked_bucket_gets_backups_and_keep_fails_if_it_removes_nothing() {
     let (cluster, store) = start().await;
-    let create = ["backup", "create", PLACE, "--keep", "1"];
+    let create = ["backup", "create", DESTINATION, "--keep", "1"];
     store.handle(|method, _, headers| match method {
         "PUT" if !headers.contains_key("x-amz-checksum-sha256") => {
-            Handling::Answer(400, "Object Lock needs Content-MD5 or x-amz-checksum-")
+            Handling::S3Error(400, "Object Lock needs Content-MD5 or x-amz-checksum-")
         }
-        "POST" => Handling::Answer(400, "there is no DeleteObjects"),
+        "POST" => Handling::S3Error(400, "there is no DeleteObjects"),
         _ => Handling::Serve,
     });
     for _ in 0..2 {
@@ -72,7 +72,7 @@ async fn a_locked_bucket_gets_backups_and_keep_fails_if_it_removes_nothing() {
     assert_eq!(store.list(&cluster).await.len(), 1);
 
     for (handling, said, whole) in [
-        (Handling::Answer(403, "it is under retention"), "under retention", 2),
+        (Handling::S3Error(403, "it is under retention"), "under retention", 2),
         (Handling::Raw(200, ""), "still exists", 3),
     ] {
         store.handle(move |method, _, _| if method == "DELETE" { handling } else { Handling::Serve });
@@ -84,7 +84,7 @@ async fn a_locked_bucket_gets_backups_and_keep_fails_if_it_removes_nothing() {
         let listed = store.list(&cluster).await;
         assert_eq!(listed.iter().filter(|(_, state)| state == "whole").count(), whole);
         store
-            .quorate(&cluster, &["backup", "verify", PLACE, &listed[0].0], 0)
+            .quorate(&cluster, &["backup", "verify", DESTINATION, &listed[0].0], 0)
             .await;
     }
 }
@@ -99,9 +99,9 @@ async fn an_upload_that_stalls_is_repeated() {
             false => Handling::Serve,
         },
     );
-    let mut create = store.command(&cluster, &["backup", "create", PLACE]);
+    let mut create = store.command(&cluster, &["backup", "create", DESTINATION]);
     create.env("AWS_TIMEOUT", "2s");
-    let made = cli::run(create, 3 * SOON).await.unwrap();
+    let made = cli::run(create, 3 * WAIT_LIMIT).await.unwrap();
     assert_eq!(made.code, Some(0), "{made:?}");
-    store.quorate(&cluster, &["backup", "verify", PLACE], 0).await;
+    store.quorate(&cluster, &["backup", "verify", DESTINATION], 0).await;
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use quorate_torture::cli::{Output, run};
 use quorate_torture::cluster::Cluster;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 /// Runs `serve --check` in the cluster's folder, with node 1's settings overridden by `changed`.
 async fn check(cluster: &Cluster, changed: &[(&str, &str)]) -> Output {
@@ -36,7 +36,7 @@ async fn check(cluster: &Cluster, changed: &[(&str, &str)]) -> Output {
     command
         .args(settings.into_iter().flat_map(<[&str; 2]>::from))
         .current_dir(cluster.folder());
-    run(command, SOON).await.unwrap()
+    run(command, WAIT_LIMIT).await.unwrap()
 }
 
 async fn assert_error(cluster: &Cluster, changed: &[(&str, &str)], cause: &str) {
@@ -76,7 +76,7 @@ async fn the_check_names_each_mistake_and_changes_nothing() {
 
     let mut other = cluster.bare_cli(&["cert", "--dir", "other", "--days", "3", "1=chat.example", "2=b.example"]);
     other.current_dir(cluster.folder());
-    assert_eq!(run(other, SOON).await.unwrap().code, Some(0));
+    assert_eq!(run(other, WAIT_LIMIT).await.unwrap().code, Some(0));
     let listener = TcpListener::bind((cluster.node(1).address().ip(), 0)).unwrap();
     let taken = listener.local_addr().unwrap().to_string();
     let of_node_2 = [
@@ -120,7 +120,7 @@ async fn the_check_names_each_mistake_and_changes_nothing() {
     }
     assert_eq!(check(&cluster, &[("--log-bytes-max", "1")]).await.code, Some(2));
 
-    cluster.terminate(1, SOON).await.unwrap();
+    cluster.terminate(1, WAIT_LIMIT).await.unwrap();
     let before = listing(cluster.folder());
     for changed in [&[][..], &[("--data-dir", "new/data"), ("--audit", "audit")]] {
         let done = check(&cluster, changed).await;

@@ -5,7 +5,7 @@ use std::fs;
 use quorate_torture::cli::{command, run};
 use quorate_torture::cluster::built_binary;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const TOKEN: &str = "Hq7Lm2Xv9Rt4Wb6Nc1Zd8Kf3Pj5Gs0Ya+Ue/Ti7Ow2B";
 const PASSWORD: &str = "plumtree";
@@ -33,7 +33,7 @@ async fn no_error_and_no_help_shows_a_secret() {
         command
     };
     assert_eq!(
-        run(quorate(&["cert", "1=127.0.0.1"]), SOON).await.unwrap().code,
+        run(quorate(&["cert", "1=127.0.0.1"]), WAIT_LIMIT).await.unwrap().code,
         Some(0)
     );
     let key = fs::read_to_string(dir.path().join("certs/node-1.key")).unwrap();
@@ -90,7 +90,7 @@ async fn no_error_and_no_help_shows_a_secret() {
         ("notify add phone --web-push", &subscription, "expected JSON"),
     ] {
         let words: Vec<&str> = line.split_whitespace().chain([last]).collect();
-        let done = run(quorate(&words), SOON).await.unwrap();
+        let done = run(quorate(&words), WAIT_LIMIT).await.unwrap();
         let said = done.stdout + &done.stderr;
         assert!(done.code != Some(0) && said.contains(cause), "{words:?}: {said}");
         assert!(
@@ -100,7 +100,7 @@ async fn no_error_and_no_help_shows_a_secret() {
     }
     let mut command = quorate(&["serve", "--help"]);
     command.env("QUORATE_TLS_KEY", &key).env("QUORATE_ENDPOINTS", &url);
-    let help = run(command, SOON).await.unwrap().stdout;
+    let help = run(command, WAIT_LIMIT).await.unwrap().stdout;
     assert!(help.contains("QUORATE_TLS_KEY"), "{help}");
     assert!(!leaks(&help, &key) && !leaks(&help, PASSWORD), "{help}");
 }

@@ -14,8 +14,8 @@ use sha2::{Digest, Sha256};
 
 use super::answers::lost;
 use super::{FORMAT_1, FORMAT_2, Release, Unpacked, by, golden, provided};
-use crate::backup::beginnings;
-use crate::{CLUSTER_VERSION, SOON};
+use crate::backup::new_cluster_folder;
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// A hundred years, so that the recorded position stays in the journal.
 const KEEP_JOURNAL: [&str; 2] = ["--journal-age-max-s", "3153600000"];
@@ -89,12 +89,12 @@ async fn opens_whole(release: Release, from: &Path) {
 async fn restores(release: Release, from: &Path) {
     let unpacked = Unpacked::data(release, from);
     let recorded = Recorded::read(&unpacked);
-    let folder = beginnings(unpacked.join("restored"), 2, 3);
+    let folder = new_cluster_folder(unpacked.join("restored"), 2, 3);
     let mut restore = cli::command(&built_binary().unwrap(), &["backup", "restore"]);
     restore.arg(unpacked.join("data/backup"));
     restore.arg("--key-file").arg(unpacked.join("data/backup-key"));
     restore.arg("--data-dir").arg(folder.join("node-2"));
-    let restored = cli::run(restore, SOON).await.unwrap();
+    let restored = cli::run(restore, WAIT_LIMIT).await.unwrap();
     assert_eq!(restored.code, Some(0), "{restored:?}");
 
     let cluster = start(&folder).await;
@@ -240,7 +240,7 @@ impl Question {
             None => Call::get(&self.path),
         };
         // A search says `"complete": false` while the node builds its index.
-        let answer = eventually("the answer is complete", SOON, async || {
+        let answer = eventually("the answer is complete", WAIT_LIMIT, async || {
             let answer = cluster.expect(id, call.clone(), self.status).await.unwrap();
             let answer = answer.json().unwrap();
             match answer["complete"].as_bool() {

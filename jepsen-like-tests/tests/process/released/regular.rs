@@ -10,7 +10,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::by;
-use crate::edits::until_done;
+use crate::edits::send_until_status;
 
 /// A user who signs in, takes a lock, writes and edits under it, and gives it back, again and again.
 pub(super) struct Regular<'a> {
@@ -82,7 +82,10 @@ impl Regular<'_> {
     }
 
     async fn done(&self, call: &Call, status: u16) -> Value {
-        until_done(self.cluster, call, status).await.json().unwrap_or_default()
+        send_until_status(self.cluster, call, status)
+            .await
+            .json()
+            .unwrap_or_default()
     }
 }
 

@@ -14,7 +14,7 @@ use quorate_torture::workload::Chat;
 
 use super::regular::Regular;
 use super::{FORMAT_1, FORMAT_2, Release, Unpacked, golden, provided};
-use crate::{CLUSTER_VERSION, SOON};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const REGULARS: u64 = 2;
 /// Sends that must be acknowledged after each step.
@@ -95,13 +95,13 @@ async fn convert_under_kills(cluster: &Cluster, id: u64) {
     let log = cluster.node(id).data().join("log");
     let has = |name: &str| log.join(name).exists();
     assert!(has("CURRENT") && !has("segments"));
-    cluster.terminate(id, SOON).await.unwrap();
+    cluster.terminate(id, WAIT_LIMIT).await.unwrap();
     for sign in ["converting", "segments"] {
         cluster.restart(id).unwrap();
         let started = Instant::now();
         // A conversion takes milliseconds, so this looks without a pause.
         while !has(sign) && !has("segments") {
-            assert!(started.elapsed() < SOON, "node {id} does not convert its log");
+            assert!(started.elapsed() < WAIT_LIMIT, "node {id} does not convert its log");
             tokio::task::yield_now().await;
         }
         cluster.kill(id).await.unwrap();
@@ -158,7 +158,7 @@ async fn under_load(cluster: Cluster, steps: impl AsyncFnOnce(&Loaded)) {
     for acknowledged in acknowledged {
         acknowledged.check(&loaded.cluster).await.unwrap();
     }
-    loaded.chat.judge().await.unwrap();
+    loaded.chat.drain_and_check().await.unwrap();
 }
 
 /// A cluster with clients at work.
@@ -173,12 +173,12 @@ impl Loaded {
     /// Waits until both kinds of clients have made progress, and compares the states of the nodes.
     async fn goes_on(&self) {
         let goal = self.rounds.load(Ordering::Relaxed) + REGULARS;
-        self.chat.wait_acknowledged(SENDS, SOON).await.unwrap();
+        self.chat.wait_acknowledged(SENDS, WAIT_LIMIT).await.unwrap();
         let reached = async || match self.rounds.load(Ordering::Relaxed) {
             now if now >= goal => Ok(()),
             now => Err(format!("{now} of {goal} rounds")),
         };
-        eventually("the regulars go on", SOON, reached).await.unwrap();
+        eventually("the regulars go on", WAIT_LIMIT, reached).await.unwrap();
         self.cluster.verify().await.unwrap();
     }
 }
@@ -218,7 +218,7 @@ struct Mixed<'a> {
 impl Mixed<'_> {
     async fn replace(&mut self, id: u64, build: Build) {
         self.loaded.chat.history.fault("upgrade", Some(id));
-        let ended = self.loaded.cluster.terminate(id, SOON).await.unwrap();
+        let ended = self.loaded.cluster.terminate(id, WAIT_LIMIT).await.unwrap();
         assert_eq!(ended.code(), Some(0), "node {id}: {ended}");
         match build {
             Build::Old => self.new.remove(&id),
@@ -244,7 +244,7 @@ impl Mixed<'_> {
         assert_eq!(cluster.leader().await.unwrap(), id);
         cluster.kill(id).await.unwrap();
         cluster.leader_after(id).await.unwrap();
-        chat.wait_acknowledged(SENDS, SOON).await.unwrap();
+        chat.wait_acknowledged(SENDS, WAIT_LIMIT).await.unwrap();
         self.start(id).await;
     }
 

@@ -8,14 +8,14 @@ use std::time::Duration;
 use futures::future::join_all;
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
-use quorate_torture::http::{Answer, Call, Http, NoAnswer};
+use quorate_torture::http::{Call, Http, NoResponse, Response};
 use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
 
-use crate::SOON;
+use crate::WAIT_LIMIT;
 
 const OLD: &str = "autumn-0f4b7d1c9e3a5f8b2d6c0e4a7b1d9f3c";
 const NEW: &str = "spring-8a2e6c0d4f7b1e9a3c5d8f2b6e0a4c7d";
@@ -77,12 +77,12 @@ impl Site {
     }
 
     /// Sends the call on a new connection, with the clients' current `ca.crt` and token.
-    async fn send(&self, id: u64, call: Call) -> Result<Answer, NoAnswer> {
+    async fn send(&self, id: u64, call: Call) -> Result<Response, NoResponse> {
         self.send_by(&fs::read_to_string(self.file("token")).unwrap(), id, call)
             .await
     }
 
-    async fn send_by(&self, token: &str, id: u64, call: Call) -> Result<Answer, NoAnswer> {
+    async fn send_by(&self, token: &str, id: u64, call: Call) -> Result<Response, NoResponse> {
         let http = Http::trusting(Some(&self.file("ca.crt"))).unwrap();
         http.send(&self.cluster.node(id).url(), by(token, call)).await
     }
@@ -115,14 +115,14 @@ impl Site {
         for count in &self.acknowledged {
             let wanted = count.load(Ordering::Relaxed) + 2;
             let has_grown = async || (count.load(Ordering::Relaxed) >= wanted).then_some(()).ok_or("not yet");
-            eventually("the node serves", SOON, has_grown).await.unwrap();
+            eventually("the node serves", WAIT_LIMIT, has_grown).await.unwrap();
         }
     }
 
     async fn cert(&self, words: &[&str]) {
         let mut command = self.cluster.bare_cli(&[&["cert", "--dir", "office"], words].concat());
         command.current_dir(self.dir.path());
-        let done = cli::run(command, SOON).await.unwrap();
+        let done = cli::run(command, WAIT_LIMIT).await.unwrap();
         assert_eq!(done.code, Some(0), "{done:?}");
     }
 
@@ -154,7 +154,7 @@ impl Site {
                     let answer = self.send_by(token, id, Call::get("/v1/me")).await.unwrap();
                     (answer.status == wanted).then_some(()).ok_or(answer)
                 };
-                eventually("the node has read its tokens", SOON, has_status)
+                eventually("the node has read its tokens", WAIT_LIMIT, has_status)
                     .await
                     .unwrap();
             }
@@ -174,7 +174,9 @@ impl Site {
             let of_tls = of_tls.join("\n");
             holds(&of_tls).then_some(()).ok_or(of_tls)
         };
-        eventually("the node has read its files", SOON, shows_it).await.unwrap();
+        eventually("the node has read its files", WAIT_LIMIT, shows_it)
+            .await
+            .unwrap();
     }
 
     /// Gives these nodes certificates of the new authority, which expire sooner than the old ones.
@@ -210,13 +212,13 @@ async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
             opened.unwrap().unwrap()
         };
         let (mut old, mut new) = (follow(OLD).await, follow(NEW).await);
-        let old = tokio::spawn(async move { while old.next(SOON).await.unwrap().is_some() {} });
-        let new = tokio::spawn(async move { while new.next(SOON).await.unwrap().is_some() {} });
+        let old = tokio::spawn(async move { while old.next(WAIT_LIMIT).await.unwrap().is_some() {} });
+        let new = tokio::spawn(async move { while new.next(WAIT_LIMIT).await.unwrap().is_some() {} });
         site.renew(&[1]).await;
         site.renew(&[2, 3]).await;
         site.cert(&["--retire-authority"]).await;
         site.distribute(1, &[NEW]).await;
-        let ended = tokio::time::timeout(SOON, old).await;
+        let ended = tokio::time::timeout(WAIT_LIMIT, old).await;
         ended.expect("the stream of the old token ends").unwrap();
         site.served().await;
         assert!(!new.is_finished(), "the stream of the new token goes on");
@@ -227,7 +229,7 @@ async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
                 .then_some(())
                 .ok_or(logs)
         };
-        eventually("old links end", SOON, has_ended_links).await.unwrap();
+        eventually("old links end", WAIT_LIMIT, has_ended_links).await.unwrap();
         assert_eq!(site.term().await, term, "there was an election");
         stop.store(true, Ordering::Relaxed);
     };
@@ -237,7 +239,7 @@ async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
         .iter()
         .map(|count| count.load(Ordering::Relaxed))
         .sum();
-    let stored = eventually("the room is read", SOON, async || {
+    let stored = eventually("the room is read", WAIT_LIMIT, async || {
         let answer = site.send(1, Call::get("/v1/rooms/hall")).await.unwrap();
         answer.expect_status(200)?.json()
     });
@@ -255,14 +257,14 @@ async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
             .then_some(())
             .ok_or(log)
     };
-    eventually("node 1 refuses it", SOON, is_refused).await.unwrap();
+    eventually("node 1 refuses it", WAIT_LIMIT, is_refused).await.unwrap();
     assert!(
         site.send(3, Call::get("/livez")).await.is_err(),
         "clients refuse it too"
     );
     site.install_node("office", 3);
     let is_ready = async || site.send(3, Call::get("/readyz")).await?.expect_status(200);
-    eventually("the new certificate lets it in", SOON, is_ready)
+    eventually("the new certificate lets it in", WAIT_LIMIT, is_ready)
         .await
         .unwrap();
     for id in NODES {

@@ -8,7 +8,7 @@ use reqwest::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
 
 /// S3 error codes of transient failures. They are retried regardless of the HTTP status.
-const PASSING: [&str; 7] = [
+const TRANSIENT_CODES: [&str; 7] = [
     "InternalError",
     "OperationAborted",
     "RequestTimeout",
@@ -20,15 +20,15 @@ const PASSING: [&str; 7] = [
 
 /// The kind of an S3 request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Asked {
+pub(super) enum RequestKind {
     Listing,
     /// A download. The response body is a stored file, so it may contain anything.
     Content,
     Change,
 }
 
-impl Asked {
-    pub(super) fn by(method: &Method, query: Option<&str>) -> Self {
+impl RequestKind {
+    pub(super) fn of(method: &Method, query: Option<&str>) -> Self {
         match query.is_some_and(|query| query.split('&').any(|pair| pair == "list-type=2")) {
             true => Self::Listing,
             false if method == Method::GET => Self::Content,
@@ -38,14 +38,14 @@ impl Asked {
 }
 
 /// Returns the body to pass on to `object_store`. An error of the kind `Request` is transient.
-pub(super) fn checked(asked: Asked, status: StatusCode, body: Vec<u8>) -> Result<Vec<u8>, HttpError> {
-    if status.is_success() && asked == Asked::Content {
+pub(super) fn check_response(asked: RequestKind, status: StatusCode, body: Vec<u8>) -> Result<Vec<u8>, HttpError> {
+    if status.is_success() && asked == RequestKind::Content {
         return Ok(body);
     }
     let text = String::from_utf8_lossy(&body);
-    let said = || what_it_says(&text).unwrap_or_else(|| format!("status {status}"));
+    let said = || s3_error_message(&text).unwrap_or_else(|| format!("status {status}"));
     let is_busy = matches!(status.as_u16(), 408 | 429 | 500 | 502..=504 | 520..=599);
-    if is_busy || element(&text, "Code").is_some_and(|code| PASSING.contains(&code)) {
+    if is_busy || element(&text, "Code").is_some_and(|code| TRANSIENT_CODES.contains(&code)) {
         return Err(HttpError::new_boxed(HttpErrorKind::Request, said().into()));
     }
     if !status.is_success() {
@@ -54,8 +54,8 @@ pub(super) fn checked(asked: Asked, status: StatusCode, body: Vec<u8>) -> Result
     let root = root(&text).unwrap_or_default();
     let checked = match asked {
         _ if root == "Error" => Err(said()),
-        Asked::Listing if root.starts_with("ListBucket") || root.starts_with("ListObjects") => listing(&text),
-        Asked::Change if !root.eq_ignore_ascii_case("html") => return Ok(body),
+        RequestKind::Listing if root.starts_with("ListBucket") || root.starts_with("ListObjects") => listing(&text),
+        RequestKind::Change if !root.eq_ignore_ascii_case("html") => return Ok(body),
         _ => Err("the response is not from an S3 store: check AWS_ENDPOINT_URL and any proxy".to_owned()),
     };
     checked.map_err(|why| HttpError::new_boxed(HttpErrorKind::Decode, why.into()))
@@ -63,7 +63,7 @@ pub(super) fn checked(asked: Asked, status: StatusCode, body: Vec<u8>) -> Result
 
 /// Extracts the message and the code from an S3 error. The other parts are omitted, because they may contain the
 /// session token.
-pub(super) fn what_it_says(text: &str) -> Option<String> {
+pub(super) fn s3_error_message(text: &str) -> Option<String> {
     let code = element(text, "Code")?;
     Some(match element(text, "Message").filter(|message| !message.is_empty()) {
         Some(message) => format!("{message} ({code})"),
@@ -134,38 +134,38 @@ fn listing(text: &str) -> Result<Vec<u8>, String> {
 mod tests {
     use super::*;
 
-    fn check(asked: Asked, status: u16, body: &str) -> Result<String, HttpErrorKind> {
-        let body = checked(asked, StatusCode::from_u16(status).expect("a status"), body.into());
+    fn check(asked: RequestKind, status: u16, body: &str) -> Result<String, HttpErrorKind> {
+        let body = check_response(asked, StatusCode::from_u16(status).expect("a status"), body.into());
         Ok(String::from_utf8(body.map_err(|error| error.kind())?).expect("UTF-8"))
     }
 
     #[test]
-    fn failures_are_told_from_answers_whatever_their_status() {
+    fn errors_are_detected_regardless_of_status() {
         let error = |code: &str| format!("<?xml version=\"1.0\"?>\n<Error><Code>{code}</Code></Error>");
         let (passes, stays) = (Some(HttpErrorKind::Request), Some(HttpErrorKind::Decode));
         let page = "<!DOCTYPE html><html><body>Sign in<br></body></html>";
         let cut = "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>";
         for (asked, status, body, kind) in [
-            (Asked::Change, 400, error("RequestTimeout").as_str(), passes),
-            (Asked::Change, 409, &error("OperationAborted"), passes),
-            (Asked::Change, 200, &error("InternalError"), passes),
-            (Asked::Listing, 200, &error("SlowDown"), passes),
-            (Asked::Content, 429, "", passes),
-            (Asked::Content, 500, "", passes),
-            (Asked::Content, 503, page, passes),
-            (Asked::Listing, 200, &error("AccessDenied"), stays),
-            (Asked::Listing, 200, page, stays),
-            (Asked::Listing, 200, "", stays),
-            (Asked::Listing, 200, "<ListAllMyBucketsResult/>", stays),
-            (Asked::Listing, 200, "<ListBucketResult><Contents>", stays),
-            (Asked::Listing, 200, cut, stays),
-            (Asked::Change, 200, page, stays),
+            (RequestKind::Change, 400, error("RequestTimeout").as_str(), passes),
+            (RequestKind::Change, 409, &error("OperationAborted"), passes),
+            (RequestKind::Change, 200, &error("InternalError"), passes),
+            (RequestKind::Listing, 200, &error("SlowDown"), passes),
+            (RequestKind::Content, 429, "", passes),
+            (RequestKind::Content, 500, "", passes),
+            (RequestKind::Content, 503, page, passes),
+            (RequestKind::Listing, 200, &error("AccessDenied"), stays),
+            (RequestKind::Listing, 200, page, stays),
+            (RequestKind::Listing, 200, "", stays),
+            (RequestKind::Listing, 200, "<ListAllMyBucketsResult/>", stays),
+            (RequestKind::Listing, 200, "<ListBucketResult><Contents>", stays),
+            (RequestKind::Listing, 200, cut, stays),
+            (RequestKind::Change, 200, page, stays),
             // These responses are passed on to `object_store`.
-            (Asked::Listing, 200, "<ListBucketResult/>", None),
-            (Asked::Change, 204, "", None),
-            (Asked::Change, 501, &error("NotImplemented"), None),
-            (Asked::Content, 403, &error("InvalidObjectState"), None),
-            (Asked::Content, 200, &error("InternalError"), None),
+            (RequestKind::Listing, 200, "<ListBucketResult/>", None),
+            (RequestKind::Change, 204, "", None),
+            (RequestKind::Change, 501, &error("NotImplemented"), None),
+            (RequestKind::Content, 403, &error("InvalidObjectState"), None),
+            (RequestKind::Content, 200, &error("InternalError"), None),
         ] {
             assert_eq!(check(asked, status, body).err(), kind, "{asked:?} {status} {body}");
         }
@@ -182,6 +182,6 @@ mod tests {
         let good = [object("chat/a&amp;b"), folder("chat/b/")];
         let stray = [folder("chat//"), object("chat/a&#1;"), folder("chat/../")];
         let all = page(&[&stray[..], &good].concat());
-        assert_eq!(check(Asked::Listing, 200, &all), Ok(page(&good)));
+        assert_eq!(check(RequestKind::Listing, 200, &all), Ok(page(&good)));
     }
 }

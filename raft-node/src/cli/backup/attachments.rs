@@ -7,14 +7,14 @@ use quorate_client::{Client, Upload};
 use quorate_state_machine::files::{File, FileId, unpack};
 use quorate_state_machine::{Fatal, Message};
 
-use super::contents::{self, Destination};
+use super::contents::{self, ExtractTo};
 use super::folder::Folder;
 use crate::cli::exit::Failure;
 use crate::cli::progress::Progress;
 
 #[derive(Debug, Default)]
 pub(super) struct Attachments {
-    met: BTreeMap<FileId, File>,
+    seen: BTreeMap<FileId, File>,
     /// Maps a file's id in the backup to its id in the running cluster.
     uploaded: BTreeMap<FileId, String>,
 }
@@ -25,13 +25,13 @@ impl Attachments {
         let mut ids = Vec::new();
         for file in unpack(&message.files.0)? {
             ids.extend(self.uploaded.get(&file.id).cloned());
-            self.met.insert(file.id, file);
+            self.seen.insert(file.id, file);
         }
         Ok(ids)
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.met.is_empty()
+        self.seen.is_empty()
     }
 
     /// Extracts all recorded files into `dir` and uploads them. Returns the names of the files that are missing from
@@ -46,13 +46,13 @@ impl Attachments {
         if self.is_empty() {
             return Ok(lost);
         }
-        let wanted: BTreeSet<_> = self.met.values().map(|file| file.content.digest).collect();
-        contents::read(folder, Destination::Plain(dir), |content| {
+        let wanted: BTreeSet<_> = self.seen.values().map(|file| file.content.digest).collect();
+        contents::read(folder, ExtractTo::Plain(dir), |content| {
             wanted.contains(&content.digest)
         })
         .await?;
-        let mut progress = Progress::counting("files", &folder.name, self.met.len() as u64, 0);
-        for (done, (id, file)) in (1..).zip(&self.met) {
+        let mut progress = Progress::counting("files", &folder.name, self.seen.len() as u64, 0);
+        for (done, (id, file)) in (1..).zip(&self.seen) {
             let path = dir.join(file.content.digest.to_string());
             if !path.exists() {
                 lost.push(file.name.clone().unwrap_or_else(|| id.to_string()));
@@ -63,9 +63,9 @@ impl Attachments {
             let client = client.with_key(&format!("restore:{id}"))?;
             let uploaded = client.upload(&upload.named(file.name.clone())).await;
             let advice = "an attachment was not uploaded: fix the cause, then run the command again";
-            let uploaded = uploaded.map_err(|error| Failure::from(error).midway(advice.to_owned()))?;
+            let uploaded = uploaded.map_err(|error| Failure::from(error).with_hint(advice.to_owned()))?;
             self.uploaded.insert(*id, uploaded.id);
-            progress.at(done);
+            progress.set_position(done);
         }
         Ok(lost)
     }

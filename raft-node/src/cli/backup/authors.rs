@@ -8,9 +8,9 @@ use jiff::Timestamp;
 use quorate_client::{Client, wire};
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use quorate_state_machine::{Message, UserId};
-use quorate_storage::state::look_at_copy;
+use quorate_storage::state::inspect_checkpoint;
 
-use super::old_room::{created_at_ms, is_same};
+use super::old_room::{created_at_ms, is_same_user};
 use crate::cli::exit::Failure;
 
 /// The maximum number of users that the API accepts in one lookup.
@@ -22,7 +22,7 @@ type Author = (u64, String);
 /// The senders in the restored room, and the new names of those who need one.
 #[derive(Debug, Default)]
 pub(super) struct Authors {
-    met: BTreeSet<Author>,
+    seen: BTreeSet<Author>,
     renamed: BTreeMap<Author, String>,
 }
 
@@ -36,7 +36,7 @@ impl Authors {
         }
         let name = author.1.clone();
         if id != UserId::ROOT.0 {
-            self.met.insert(author);
+            self.seen.insert(author);
         }
         name
     }
@@ -52,17 +52,17 @@ impl Authors {
         state: &Path,
         begun: Option<Timestamp>,
     ) -> Result<(), Failure> {
-        let met: Vec<Author> = self.met.iter().cloned().collect();
+        let met: Vec<Author> = self.seen.iter().cloned().collect();
         for some in met.chunks(USERS_AT_ONCE) {
             let ids: Vec<u64> = some.iter().map(|(id, _)| *id).collect();
-            let old = look_at_copy(state, |view, _| created_at_ms(view, &ids)).map_err(Failure::local)?;
+            let old = inspect_checkpoint(state, |view, _| created_at_ms(view, &ids)).map_err(Failure::local)?;
             let old = old.map_err(Failure::Local)?;
             let users = client.find_users(&[], &ids).await?;
             for author in some {
                 let (id, name) = author;
                 let account = old
                     .get(id)
-                    .and_then(|created_at_ms| users.iter().find(|user| is_same(user, *id, *created_at_ms)));
+                    .and_then(|created_at_ms| users.iter().find(|user| is_same_user(user, *id, *created_at_ms)));
                 if account.is_some_and(|user| user.user == *name) {
                     continue;
                 }
@@ -102,12 +102,12 @@ fn new_name(
     match (account, named) {
         (Some(account), Some(named)) if account.id == named.id => None,
         (Some(account), _) => Some(account.user.clone()),
-        (None, Some(named)) if !is_ours(named) => Some(longer(name, *id)),
+        (None, Some(named)) if !is_ours(named) => Some(with_id_suffix(name, *id)),
         (None, _) => None,
     }
 }
 
-fn longer(name: &str, id: u64) -> String {
+fn with_id_suffix(name: &str, id: u64) -> String {
     let mut end = name.len().min(NAME_BYTES_MAX - format!("-{id}").len());
     while !name.is_char_boundary(end) {
         end -= 1;
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_leads_to_somebody_else_is_not_his() {
+    fn a_name_taken_by_another_user_is_not_reused() {
         let begun = "2026-01-02T00:00:00Z".parse().ok();
         let (before, after) = ("2026-01-01T00:00:00.000Z", "2026-01-02T00:00:01.000Z");
         let bob = (7, "bob".to_owned());
@@ -146,8 +146,8 @@ mod tests {
     }
 
     #[test]
-    fn a_longer_name_is_a_name() {
-        let name = longer(&"é".repeat(64), u64::MAX);
+    fn a_suffixed_name_is_valid() {
+        let name = with_id_suffix(&"é".repeat(64), u64::MAX);
         names::check("user", &name).expect("a name");
         assert!(name.ends_with(&format!("é-{}", u64::MAX)));
     }

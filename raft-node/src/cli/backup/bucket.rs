@@ -11,7 +11,7 @@ use object_store::signer::Signer;
 use object_store::{Error, ListResult, ObjectStore, ObjectStoreExt};
 use reqwest::Method;
 
-use super::retry::{may_pass, reason, repeat};
+use super::retry::{is_transient, reason, with_retries};
 use super::settings::Settings;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
@@ -78,14 +78,14 @@ impl Bucket {
 
     fn failed(&self, what: &str, path: &str, error: &Error) -> Failure {
         let why = format!("failed to {what} {path} in the bucket {}: {}", self.name, reason(error));
-        match may_pass(error) {
+        match is_transient(error) {
             true => Failure::unavailable(why),
             false => Failure::Local(anyhow::anyhow!(why)),
         }
     }
 
-    async fn repeat<T, F: Future<Output = Result<T, Error>>>(&self, request: impl Fn() -> F) -> Result<T, Error> {
-        repeat(self.attempts, &self.output, request).await
+    async fn with_retries<T, F: Future<Output = Result<T, Error>>>(&self, request: impl Fn() -> F) -> Result<T, Error> {
+        with_retries(self.attempts, &self.output, request).await
     }
 
     pub(super) async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
@@ -93,7 +93,7 @@ impl Bucket {
         loop {
             let with_checksums = self.with_checksums.get();
             let store = with_checksums.unwrap_or(&self.store);
-            match self.repeat(|| store.put(&key, bytes.clone().into())).await {
+            match self.with_retries(|| store.put(&key, bytes.clone().into())).await {
                 Ok(_) => return Ok(()),
                 Err(error) if with_checksums.is_none() && asks_for_checksum(&error) => {
                     let store = self.settings.clone().with_checksum_algorithm(Checksum::SHA256).build();
@@ -108,7 +108,7 @@ impl Bucket {
     pub(super) async fn get(&self, path: &str) -> Result<Option<Bytes>, Failure> {
         let key = self.key(path).await?;
         match self
-            .repeat(|| async { self.store.get(&key).await?.bytes().await })
+            .with_retries(|| async { self.store.get(&key).await?.bytes().await })
             .await
         {
             Ok(bytes) => Ok(Some(bytes)),
@@ -119,7 +119,7 @@ impl Bucket {
 
     pub(super) async fn has(&self, path: &str) -> Result<bool, Failure> {
         let key = self.key(path).await?;
-        match self.repeat(|| self.store.head(&key)).await {
+        match self.with_retries(|| self.store.head(&key)).await {
             Ok(_) => Ok(true),
             Err(Error::NotFound { .. }) => Ok(false),
             Err(error) => Err(self.failed("look for", path, &error)),
@@ -128,7 +128,9 @@ impl Bucket {
 
     pub(super) async fn folders(&self) -> Result<Vec<String>, Failure> {
         let under = async |prefix: &Path| {
-            let listed = self.repeat(|| self.store.list_with_delimiter(Some(prefix))).await?;
+            let listed = self
+                .with_retries(|| self.store.list_with_delimiter(Some(prefix)))
+                .await?;
             Ok::<BTreeSet<_>, Error>(listed.common_prefixes.iter().filter_map(last_part).collect())
         };
         let failed = |error| self.failed("list", "the backups", &error);
@@ -146,7 +148,7 @@ impl Bucket {
     }
 
     async fn list(&self, folder: &str, key: &Path) -> Result<ListResult, Failure> {
-        let listed = self.repeat(|| self.store.list_with_delimiter(Some(key))).await;
+        let listed = self.with_retries(|| self.store.list_with_delimiter(Some(key))).await;
         listed.map_err(|error| self.failed("list", folder, &error))
     }
 
@@ -178,7 +180,7 @@ impl Bucket {
             let store = settings.with_virtual_hosted_style_request(true).build()?;
             store.delete(&Path::ROOT).await
         };
-        match self.repeat(remove).await {
+        match self.with_retries(remove).await {
             Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(self.failed("remove", &format!("{folder}/"), &error)),
         }
@@ -186,7 +188,7 @@ impl Bucket {
 
     pub(super) async fn remove(&self, path: &str) -> Result<(), Failure> {
         let key = self.key(path).await?;
-        match self.repeat(|| self.store.delete(&key)).await {
+        match self.with_retries(|| self.store.delete(&key)).await {
             Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(self.failed("remove", path, &error)),
         }

@@ -3,9 +3,9 @@
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 
-use super::contents::{self, Counted, Destination};
+use super::contents::{self, ExtractTo, FileCounts};
 use super::folder::Folder;
-use super::{Stored, size};
+use super::{DestinationArgs, format_size};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
@@ -15,7 +15,7 @@ const PIECES_AT_ONCE: usize = 4;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Verify {
     #[command(flatten)]
-    stored: Stored,
+    stored: DestinationArgs,
     /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
     backup: Option<String>,
 }
@@ -28,7 +28,7 @@ struct Verified {
     bytes: u64,
     encrypted: bool,
     #[serde(flatten)]
-    contents: Counted,
+    contents: FileCounts,
 }
 
 impl Verify {
@@ -43,7 +43,7 @@ impl Verify {
         let mut bytes = 0;
         while let Some(piece) = read.try_next().await? {
             bytes += piece.len() as u64;
-            progress.at(bytes >> 20);
+            progress.set_position(bytes >> 20);
         }
         drop(progress);
         let expected = manifest.bytes.min(pieces * manifest.piece_bytes);
@@ -58,14 +58,14 @@ impl Verify {
             taken_at: manifest.taken_at.clone(),
             pieces: folder.pieces(),
             bytes: manifest.bytes,
-            contents: contents::read(&folder, Destination::Nowhere, |_| true).await?,
+            contents: contents::read(&folder, ExtractTo::Nowhere, |_| true).await?,
             encrypted: manifest.encryption.is_some(),
         };
         output.value(&verified, || {
             format!(
                 "{}: whole, {}{}",
                 verified.backup,
-                size(verified.bytes),
+                format_size(verified.bytes),
                 verified.contents.warning()
             )
         })

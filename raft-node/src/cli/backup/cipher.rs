@@ -19,7 +19,7 @@ const KEY_BYTES: usize = 32;
 /// The cipher's 24-byte nonce, minus the 5 bytes that STREAM appends.
 const NONCE_BYTES: usize = 19;
 /// The STREAM position that is reserved for authenticating the manifest. No piece uses it.
-const MANIFEST_PLACE: u32 = u32::MAX;
+const MANIFEST_POSITION: u32 = u32::MAX;
 
 /// The encryption key from `--key-file`.
 pub(super) struct Key([u8; KEY_BYTES]);
@@ -121,29 +121,29 @@ impl Cipher {
     }
 
     /// Encrypts a piece. Pieces are numbered from 1.
-    pub(super) fn seal(&self, piece: u64, is_last: bool, bytes: &[u8]) -> Vec<u8> {
-        let sealed = self.0.encrypt(place(piece), is_last, bytes);
+    pub(super) fn encrypt(&self, piece: u64, is_last: bool, bytes: &[u8]) -> Vec<u8> {
+        let sealed = self.0.encrypt(stream_position(piece), is_last, bytes);
         sealed.expect("a piece is within the cipher's length limit")
     }
 
     /// Decrypts a piece. Returns `None` if it was changed, or was encrypted with another key or piece number.
-    pub(super) fn unseal(&self, piece: u64, is_last: bool, bytes: &[u8]) -> Option<Vec<u8>> {
-        self.0.decrypt(place(piece), is_last, bytes).ok()
+    pub(super) fn decrypt(&self, piece: u64, is_last: bool, bytes: &[u8]) -> Option<Vec<u8>> {
+        self.0.decrypt(stream_position(piece), is_last, bytes).ok()
     }
 
     /// Returns the authentication tag of the manifest's text. It cannot be computed without the key.
-    pub(super) fn mark(&self, text: &str) -> String {
+    pub(super) fn auth_tag(&self, text: &str) -> String {
         let text = Payload {
             msg: &[],
             aad: text.as_bytes(),
         };
-        let mark = self.0.encrypt(MANIFEST_PLACE, true, text);
+        let mark = self.0.encrypt(MANIFEST_POSITION, true, text);
         hex(&mark.expect("a manifest is within the cipher's length limit"))
     }
 }
 
-fn place(piece: u64) -> u32 {
-    let place = u32::try_from(piece).ok().filter(|place| *place < MANIFEST_PLACE);
+fn stream_position(piece: u64) -> u32 {
+    let place = u32::try_from(piece).ok().filter(|place| *place < MANIFEST_POSITION);
     place.expect("a backup has fewer than u32::MAX pieces")
 }
 
@@ -156,23 +156,23 @@ mod tests {
     }
 
     #[test]
-    fn a_piece_opens_only_in_its_place_and_with_its_key() {
+    fn a_piece_decrypts_only_with_its_number_and_key() {
         let (cipher, encryption) = Cipher::begin(&key(1));
-        let sealed = cipher.seal(3, false, b"hello");
+        let sealed = cipher.encrypt(3, false, b"hello");
         let again = Cipher::open("b", Some(&key(1)), Some(&encryption))
             .expect("the key is right")
             .expect("the backup is encrypted");
-        assert_eq!(again.unseal(3, false, &sealed).as_deref(), Some(&b"hello"[..]));
-        assert_eq!(again.unseal(4, false, &sealed), None, "another piece number");
-        assert_eq!(again.unseal(3, true, &sealed), None, "it is not the last one");
+        assert_eq!(again.decrypt(3, false, &sealed).as_deref(), Some(&b"hello"[..]));
+        assert_eq!(again.decrypt(4, false, &sealed), None, "another piece number");
+        assert_eq!(again.decrypt(3, true, &sealed), None, "it is not the last one");
         let (other, _) = Cipher::begin(&key(1));
-        assert_eq!(other.unseal(3, false, &sealed), None, "another backup");
+        assert_eq!(other.decrypt(3, false, &sealed), None, "another backup");
         for bit in 0..sealed.len() * 8 {
             let mut bad = sealed.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(again.unseal(3, false, &bad), None, "bit {bit}");
+            assert_eq!(again.decrypt(3, false, &bad), None, "bit {bit}");
         }
-        assert_ne!(cipher.mark("a"), cipher.mark("b"));
+        assert_ne!(cipher.auth_tag("a"), cipher.auth_tag("b"));
     }
 
     #[test]

@@ -8,13 +8,13 @@ use jiff::{SignedDuration, Timestamp};
 use quorate_client::{Client, wire};
 
 use super::folder::newest_taken_at;
-use super::place::Place;
+use super::place::Destination;
 use crate::cli::output::Output;
 
 /// The largest difference at which two clocks still count as agreeing.
 const SKEW_MAX: SignedDuration = SignedDuration::from_mins(2);
 /// The time-out for asking another node for its time.
-const ASK_WITHIN: Duration = Duration::from_secs(5);
+const TIME_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the timestamp for a backup that a node has just started. If the clocks of that node and this machine
 /// disagree, the other nodes' clocks decide between them. If no other node responds, the time of the previous backup
@@ -23,7 +23,7 @@ pub(super) async fn taken_at(
     client: &Client,
     cluster: &wire::Cluster,
     held: &wire::Backup,
-    place: &Place,
+    place: &Destination,
     output: &Output,
 ) -> Timestamp {
     let here = Timestamp::now();
@@ -33,7 +33,7 @@ pub(super) async fn taken_at(
     if there.duration_since(here).abs() <= SKEW_MAX {
         return there;
     }
-    let client = client.with_times(ASK_WITHIN, ASK_WITHIN);
+    let client = client.with_times(TIME_REQUEST_TIMEOUT, TIME_REQUEST_TIMEOUT);
     let others = cluster.nodes.iter().filter(|node| node.id != held.node);
     let dates = join_all(others.map(|node| client.find_node(node.id))).await;
     let parse = |date: String| DateTimeParser::new().parse_timestamp(date).ok();

@@ -7,7 +7,7 @@ use std::path::Path;
 use bytes::Bytes;
 use quorate_state_machine::contents::Content;
 use quorate_storage::files::FileDir;
-use raft_node::files::archive::{HEAD_BYTES, parse_head};
+use raft_node::files::archive::{HEADER_BYTES, parse_header};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
@@ -16,13 +16,13 @@ use crate::cli::exit::Failure;
 use crate::cli::progress::Progress;
 
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Counted {
+pub(super) struct FileCounts {
     files: u64,
     /// The number of files that no node had when the backup was taken.
     files_lost: u64,
 }
 
-impl Counted {
+impl FileCounts {
     /// Returns a note about lost files to append to a summary line. It is empty if none were lost.
     pub(super) fn warning(&self) -> String {
         match self.files_lost {
@@ -33,7 +33,7 @@ impl Counted {
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Destination<'a> {
+pub(super) enum ExtractTo<'a> {
     Nowhere,
     /// A node's file directory. Files from an earlier attempt are kept.
     Node(&'a FileDir),
@@ -44,33 +44,33 @@ pub(super) enum Destination<'a> {
 /// Checks each wanted file against its digest, and stores the intact ones in `into`.
 pub(super) async fn read(
     folder: &Folder<'_>,
-    into: Destination<'_>,
+    into: ExtractTo<'_>,
     is_wanted: impl Fn(Content) -> bool,
-) -> Result<Counted, Failure> {
+) -> Result<FileCounts, Failure> {
     let (begin, end) = (folder.manifest.state_bytes(), folder.manifest.bytes);
-    let mut counted = Counted::default();
+    let mut counted = FileCounts::default();
     if begin >= end {
         return Ok(counted);
     }
     let mut reader = Reader {
         folder,
-        at: begin,
+        offset: begin,
         piece: (0, Bytes::new()),
         progress: Progress::counting("MiB", &folder.name, end >> 20, begin >> 20),
     };
-    while reader.at < end {
+    while reader.offset < end {
         let mut head = Vec::new();
-        reader.take(HEAD_BYTES as u64, |bytes| head.write_all(bytes)).await?;
-        let content = parse_head(&head).expect("the whole header was read");
+        reader.take(HEADER_BYTES as u64, |bytes| head.write_all(bytes)).await?;
+        let content = parse_header(&head).expect("the whole header was read");
         counted.files += u64::from(is_wanted(content));
-        if !is_wanted(content) || matches!(into, Destination::Node(dir) if dir.hold(content).unwrap_or_default()) {
-            reader.at = reader.at.saturating_add(content.bytes);
+        if !is_wanted(content) || matches!(into, ExtractTo::Node(dir) if dir.hold(content).unwrap_or_default()) {
+            reader.offset = reader.offset.saturating_add(content.bytes);
             continue;
         }
         let is_whole = match into {
-            Destination::Node(dir) => reader.store(content, dir).await?,
-            Destination::Nowhere => reader.check(content, io::sink()).await?,
-            Destination::Plain(dir) => reader.extract(content, &dir.join(content.digest.to_string())).await?,
+            ExtractTo::Node(dir) => reader.store(content, dir).await?,
+            ExtractTo::Nowhere => reader.check(content, io::sink()).await?,
+            ExtractTo::Plain(dir) => reader.extract(content, &dir.join(content.digest.to_string())).await?,
         };
         counted.files_lost += u64::from(!is_whole);
     }
@@ -80,7 +80,7 @@ pub(super) async fn read(
 struct Reader<'a> {
     folder: &'a Folder<'a>,
     /// The read offset, in bytes from the start of the backup.
-    at: u64,
+    offset: u64,
     /// The number and the bytes of the piece that was read last.
     piece: (u64, Bytes),
     progress: Progress,
@@ -120,21 +120,21 @@ impl Reader<'_> {
         let cut_short = || Failure::damaged(format!("{} ends in the middle of a file", folder.name));
         let piece_bytes = folder.manifest.piece_bytes.max(1);
         while left > 0 {
-            let number = self.at / piece_bytes + 1;
+            let number = self.offset / piece_bytes + 1;
             if number > folder.pieces() {
                 return Err(cut_short());
             }
             if self.piece.0 != number {
                 self.piece = (number, folder.piece(number).await?.into());
-                self.progress.at(self.at >> 20);
+                self.progress.set_position(self.offset >> 20);
                 // Yield, so that a signal can interrupt the command here.
                 tokio::task::yield_now().await;
             }
-            let rest = self.piece.1.get((self.at % piece_bytes) as usize..);
+            let rest = self.piece.1.get((self.offset % piece_bytes) as usize..);
             let rest = rest.filter(|rest| !rest.is_empty()).ok_or_else(cut_short)?;
             let taken = left.min(rest.len() as u64);
             to(&rest[..taken as usize]).map_err(Failure::local)?;
-            self.at += taken;
+            self.offset += taken;
             left -= taken;
         }
         Ok(())

@@ -12,24 +12,24 @@ use tokio::sync::RwLock;
 use super::cipher::{Cipher, Encryption};
 use super::folder::{parse_piece, piece_name};
 use super::manifest::sha256;
-use super::place::Place;
+use super::place::Destination;
 use crate::cli::exit::Failure;
 use crate::cli::progress::Progress;
 
 /// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
 const PIECES_AT_ONCE: usize = 4;
 /// How long to keep retrying a busy node after the first failure.
-const BUSY_MAX: Duration = Duration::from_secs(60);
+const BUSY_RETRY_MAX: Duration = Duration::from_secs(60);
 /// How long to keep retrying a node that does not respond. This is short, because a node that restarts loses the backup
 /// anyway.
-pub(super) const SILENT_MAX: Duration = Duration::from_secs(10);
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+pub(super) const UNREACHABLE_RETRY_MAX: Duration = Duration::from_secs(10);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The interval of keep-alive requests. A node may discard a backup after a minute without a request, and copying one
 /// piece can take longer than that.
-const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(15);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// A backup in progress.
-pub(super) struct Work {
+pub(super) struct PendingBackup {
     pub(super) name: String,
     pub(super) held: wire::Backup,
     pub(super) cipher: Option<(Cipher, Encryption)>,
@@ -38,7 +38,7 @@ pub(super) struct Work {
 }
 
 /// The reason why copying failed.
-pub(super) enum Broken {
+pub(super) enum CopyError {
     /// The node does not hold the backup any more.
     Gone,
     /// The node does not respond. A new backup from another node may succeed.
@@ -46,14 +46,14 @@ pub(super) enum Broken {
     Failed(Failure),
 }
 
-impl From<Failure> for Broken {
+impl From<Failure> for CopyError {
     fn from(failure: Failure) -> Self {
         Self::Failed(failure)
     }
 }
 
 /// Copies the pieces that the destination lacks. Returns the digests of all pieces, in order.
-pub(super) async fn copy(client: &Client, place: &Place, work: &Work) -> Result<Vec<String>, Broken> {
+pub(super) async fn copy(client: &Client, place: &Destination, work: &PendingBackup) -> Result<Vec<String>, CopyError> {
     // Reuse pieces only when resuming. Any pieces in a new backup's folder come from another command that chose the
     // same name.
     let files = match work.is_resumed {
@@ -85,21 +85,26 @@ pub(super) async fn copy(client: &Client, place: &Place, work: &Work) -> Result<
             return Ok(pieces.into_values().collect());
         };
         pieces.insert(piece, digest);
-        progress.at(mib(pieces.len()));
+        progress.set_position(mib(pieces.len()));
     }
 }
 
-async fn copy_piece(source: &Source<'_>, place: &Place, work: &Work, piece: u64) -> Result<(u64, String), Broken> {
+async fn copy_piece(
+    source: &Source<'_>,
+    place: &Destination,
+    work: &PendingBackup,
+    piece: u64,
+) -> Result<(u64, String), CopyError> {
     let BackupPiece {
         bytes,
         sha256: expected,
-    } = source.fetch(piece, SILENT_MAX).await?;
+    } = source.fetch(piece, UNREACHABLE_RETRY_MAX).await?;
     if sha256(&bytes) != expected {
         return Err(Failure::damaged(format!("piece {piece} was damaged in transit")).into());
     }
     let (stored, digest) = match &work.cipher {
         Some((cipher, _)) => {
-            let sealed = cipher.seal(piece, piece == work.held.pieces, &bytes);
+            let sealed = cipher.encrypt(piece, piece == work.held.pieces, &bytes);
             let digest = sha256(&sealed);
             (sealed.into(), digest)
         }
@@ -116,41 +121,45 @@ pub(super) struct Source<'a> {
     held: &'a wire::Backup,
     /// First attempts share this lock, and a retry holds it exclusively. Parallel downloads may saturate a slow
     /// connection, or make a load balancer avoid the node.
-    line: RwLock<()>,
+    download_lock: RwLock<()>,
 }
 
 impl<'a> Source<'a> {
     pub(super) fn new(client: &'a Client, held: &'a wire::Backup) -> Self {
         let line = RwLock::new(());
-        Self { client, held, line }
+        Self {
+            client,
+            held,
+            download_lock: line,
+        }
     }
 
-    async fn ask(&self, piece: u64) -> Result<BackupPiece, Error> {
+    async fn request_piece(&self, piece: u64) -> Result<BackupPiece, Error> {
         Box::pin(self.client.backup_piece(self.held.node, &self.held.backup, piece)).await
     }
 
-    /// Downloads a piece. Retries for up to `BUSY_MAX` if the node is busy, and for up to `silent_max` if it does not
+    /// Downloads a piece. Retries for up to `BUSY_RETRY_MAX` if the node is busy, and for up to `silent_max` if it does not
     /// respond.
-    pub(super) async fn fetch(&self, piece: u64, silent_max: Duration) -> Result<BackupPiece, Broken> {
-        let shared = self.line.read().await;
-        let mut answer = self.ask(piece).await;
+    pub(super) async fn fetch(&self, piece: u64, silent_max: Duration) -> Result<BackupPiece, CopyError> {
+        let shared = self.download_lock.read().await;
+        let mut answer = self.request_piece(piece).await;
         drop(shared);
-        let patience = |is_busy| if is_busy { BUSY_MAX } else { silent_max };
+        let patience = |is_busy| if is_busy { BUSY_RETRY_MAX } else { silent_max };
         let (mut alone, mut since) = (None, Instant::now());
         loop {
             match answer {
                 Ok(piece) => return Ok(piece),
-                Err(error) if error.code() == Some("not_found") => return Err(Broken::Gone),
+                Err(error) if error.code() == Some("not_found") => return Err(CopyError::Gone),
                 Err(Error::Unavailable { problem, .. }) if since.elapsed() < patience(problem.is_some()) => {}
-                Err(error @ Error::Refused(_)) => return Err(Broken::Failed(error.into())),
-                Err(error) => return Err(Broken::Unreachable(error.into())),
+                Err(error @ Error::Refused(_)) => return Err(CopyError::Failed(error.into())),
+                Err(error) => return Err(CopyError::Unreachable(error.into())),
             }
             if alone.is_none() {
-                alone = Some(self.line.write().await);
+                alone = Some(self.download_lock.write().await);
                 since = Instant::now();
             }
-            tokio::time::sleep(ASK_AGAIN_AFTER).await;
-            answer = self.ask(piece).await;
+            tokio::time::sleep(RETRY_DELAY).await;
+            answer = self.request_piece(piece).await;
         }
     }
 
@@ -158,8 +167,8 @@ impl<'a> Source<'a> {
     /// counts the backup as in use.
     async fn keep_alive(&self) -> Infallible {
         loop {
-            tokio::time::sleep(KEEP_ALIVE_EVERY).await;
-            let _ = self.ask(self.held.pieces + 1).await;
+            tokio::time::sleep(KEEP_ALIVE_INTERVAL).await;
+            let _ = self.request_piece(self.held.pieces + 1).await;
         }
     }
 }

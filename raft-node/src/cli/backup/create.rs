@@ -4,30 +4,30 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use quorate_client::{Client, Level, wire};
-use raft_node::newest_backups::{Newest, key_of};
+use raft_node::newest_backups::{NewestBackup, key_of};
 use serde::{Deserialize, Serialize};
 
 use super::cipher::{Cipher, Encryption, Key};
-use super::copy::{Broken, Source, Work, copy};
-use super::folder::{MANIFEST, UNFINISHED, all, name_after, piece_name};
+use super::copy::{CopyError, PendingBackup, Source, copy};
+use super::folder::{MANIFEST, UNFINISHED, backup_names, name_after, piece_name};
 use super::manifest::Manifest;
-use super::place::Place;
+use super::place::Destination;
 use super::retention::remove_old;
-use super::{Stored, clocks, parse_interval, schedule, size};
+use super::{DestinationArgs, clocks, format_size, parse_interval, schedule};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
 /// The time-out for starting a backup. The node first has to flush its state from memory to disk.
-const BEGIN_WITHIN: Duration = Duration::from_secs(60);
+const BEGIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time-out for recording a completed backup in the cluster.
-const TELL_WITHIN: Duration = Duration::from_secs(30);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of attempts at one backup. It allows for several nodes restarting one after another.
 const ATTEMPTS: usize = 5;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Create {
     #[command(flatten)]
-    stored: Stored,
+    stored: DestinationArgs,
     /// Keep running, and make a backup at this interval, such as 15m, 1h or 7d
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     every: Option<Duration>,
@@ -46,7 +46,7 @@ pub(crate) struct Create {
 
 /// The summary of a completed backup.
 #[derive(Debug, Serialize)]
-pub(super) struct Made {
+pub(super) struct BackupSummary {
     backup: String,
     bytes: u64,
     pieces: u64,
@@ -56,12 +56,12 @@ pub(super) struct Made {
     failures: Vec<Failure>,
 }
 
-impl Made {
+impl BackupSummary {
     /// Prints the summary. Returns an error if a step after the backup failed.
     pub(super) fn report(mut self, output: &Output) -> Result<(), Failure> {
         let printed = output.value(&self, || {
             let seconds = self.elapsed_ms as f64 / 1000.0;
-            format!("{}: {} in {seconds:.1} s", self.backup, size(self.bytes))
+            format!("{}: {} in {seconds:.1} s", self.backup, format_size(self.bytes))
         });
         let last = self.failures.pop();
         for failure in self.failures {
@@ -75,27 +75,27 @@ impl Create {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (place, key) = self.stored.open(output)?;
         let schedule = self.every.or(self.scheduled);
-        let maker = Maker {
+        let maker = BackupCreator {
             schedule: schedule.map(|every| (self.stored.place.clone(), every)),
             client: client
                 .for_slow_line()?
-                .with_times(BEGIN_WITHIN + client.options().deadline, BEGIN_WITHIN),
-            place,
+                .with_times(BEGIN_TIMEOUT + client.options().deadline, BEGIN_TIMEOUT),
+            destination: place,
             key,
             level: if self.local { Level::Local } else { Level::Linearizable },
             keep: self.keep,
         };
         match self.every {
             Some(every) => schedule::run(&maker, every, output).await,
-            None => maker.make(output).await?.report(output),
+            None => maker.create(output).await?.report(output),
         }
     }
 }
 
 /// Creates backups in one destination.
-pub(super) struct Maker {
+pub(super) struct BackupCreator {
     client: Client,
-    pub(super) place: Place,
+    pub(super) destination: Destination,
     key: Option<Key>,
     level: Level,
     keep: Option<u32>,
@@ -110,25 +110,25 @@ pub(super) struct Unfinished {
     pub(super) encryption: Option<Encryption>,
 }
 
-impl Maker {
+impl BackupCreator {
     /// Makes a new backup or completes an interrupted one, then removes old backups as `--keep` requires.
-    pub(super) async fn make(&self, output: &Output) -> Result<Made, Failure> {
+    pub(super) async fn create(&self, output: &Output) -> Result<BackupSummary, Failure> {
         let began = Instant::now();
         // This call also gives the client the address of each node.
         let cluster = self.client.cluster().await?;
         let node = "in every attempt, the node discarded the backup before it was fully copied";
         let mut why = Failure::unavailable(format!("{node}: check the nodes' logs"));
         for _ in 0..ATTEMPTS {
-            let work = match self.unfinished(&cluster.cluster_id, output).await? {
+            let work = match self.find_resumable(&cluster.cluster_id, output).await? {
                 Some(work) => work,
                 None => Box::pin(self.begin(&cluster, output)).await?,
             };
-            match Box::pin(copy(&self.client, &self.place, &work)).await {
+            match Box::pin(copy(&self.client, &self.destination, &work)).await {
                 Ok(pieces) => {
                     self.finish(&work, pieces).await?;
-                    let told = self.tell(&work).await;
-                    let tidied = Box::pin(self.tidy_up(&work, output)).await;
-                    return Ok(Made {
+                    let told = self.record_in_cluster(&work).await;
+                    let tidied = Box::pin(self.clean_up(&work, output)).await;
+                    return Ok(BackupSummary {
                         backup: work.name,
                         bytes: work.held.bytes,
                         pieces: work.held.pieces,
@@ -136,22 +136,22 @@ impl Maker {
                         failures: told.err().into_iter().chain(tidied.err()).collect(),
                     });
                 }
-                Err(Broken::Gone) => self.discard(&work.name, output).await,
-                Err(Broken::Unreachable(failure)) => why = failure,
-                Err(Broken::Failed(failure)) => {
-                    return Err(failure.midway(format!("{} is unfinished: repeat the command to resume", work.name)));
+                Err(CopyError::Gone) => self.discard(&work.name, output).await,
+                Err(CopyError::Unreachable(failure)) => why = failure,
+                Err(CopyError::Failed(failure)) => {
+                    return Err(failure.with_hint(format!("{} is unfinished: repeat the command to resume", work.name)));
                 }
             }
         }
         Err(why)
     }
 
-    async fn begin(&self, cluster: &wire::Cluster, output: &Output) -> Result<Work, Failure> {
+    async fn begin(&self, cluster: &wire::Cluster, output: &Output) -> Result<PendingBackup, Failure> {
         let mut held = self.client.begin_backup(self.level).await?;
-        let time = clocks::taken_at(&self.client, cluster, &held, &self.place, output).await;
+        let time = clocks::taken_at(&self.client, cluster, &held, &self.destination, output).await;
         held.taken_at = format!("{time:.3}");
-        let work = Work {
-            name: name_after(all(&self.place).await?.pop().as_deref(), time),
+        let work = PendingBackup {
+            name: name_after(backup_names(&self.destination).await?.pop().as_deref(), time),
             held,
             cipher: self.key.as_ref().map(Cipher::begin),
             is_resumed: false,
@@ -161,27 +161,27 @@ impl Maker {
             encryption: work.cipher.as_ref().map(|(_, encryption)| encryption.clone()),
         };
         let text = serde_json::to_vec(&unfinished).expect("it is plain JSON");
-        self.place
+        self.destination
             .put(&format!("{}/{UNFINISHED}", work.name), text.into())
             .await?;
         Ok(work)
     }
 
     /// Returns the newest backup if it can be resumed: it is unfinished, and its node still holds it.
-    async fn unfinished(&self, cluster_id: &str, output: &Output) -> Result<Option<Work>, Failure> {
-        let Some(name) = all(&self.place).await?.pop() else {
+    async fn find_resumable(&self, cluster_id: &str, output: &Output) -> Result<Option<PendingBackup>, Failure> {
+        let Some(name) = backup_names(&self.destination).await?.pop() else {
             return Ok(None);
         };
-        let text = match self.place.has(&format!("{name}/{MANIFEST}")).await {
+        let text = match self.destination.has(&format!("{name}/{MANIFEST}")).await {
             Ok(true) => Ok(None),
-            Ok(false) => self.place.get(&format!("{name}/{UNFINISHED}")).await,
+            Ok(false) => self.destination.get(&format!("{name}/{UNFINISHED}")).await,
             Err(failure) => Err(failure),
         };
         let text = match text {
             Ok(Some(text)) => text,
             Ok(None) => return Ok(None),
             Err(failure) => {
-                self.place.unless_down(failure).await?;
+                self.destination.fail_if_unreachable(failure).await?;
                 output.warn("not_resumed", &format!("{name} cannot be read: a new backup begins"));
                 return Ok(None);
             }
@@ -199,24 +199,24 @@ impl Maker {
         let cipher = cipher.zip(encryption);
         let first = Source::new(&self.client, &held).fetch(1, Duration::ZERO).await;
         match first {
-            Ok(_) => Ok(Some(Work {
+            Ok(_) => Ok(Some(PendingBackup {
                 name,
                 held,
                 cipher,
                 is_resumed: true,
             })),
-            Err(Broken::Gone) => {
+            Err(CopyError::Gone) => {
                 self.discard(&name, output).await;
                 Ok(None)
             }
             // Keep the unfinished backup, because another `create` may be able to reach the node.
-            Err(Broken::Unreachable(_)) => {
+            Err(CopyError::Unreachable(_)) => {
                 let node = held.node;
                 let why = format!("node {node}, which holds the unfinished {name}, does not answer");
                 output.warn("not_resumed", &format!("{why}: a new backup begins"));
                 Ok(None)
             }
-            Err(Broken::Failed(failure)) => Err(failure),
+            Err(CopyError::Failed(failure)) => Err(failure),
         }
     }
 
@@ -224,19 +224,19 @@ impl Maker {
     async fn discard(&self, name: &str, output: &Output) {
         let discarded = async {
             // Another `create` may have finished it just now.
-            match self.place.has(&format!("{name}/{MANIFEST}")).await? {
+            match self.destination.has(&format!("{name}/{MANIFEST}")).await? {
                 true => Ok(()),
-                false => self.place.remove_folder(name, MANIFEST).await,
+                false => self.destination.remove_folder(name, MANIFEST).await,
             }
         };
         if let Err(failure) = discarded.await {
-            let _ = failure.midway(format!("{name} stays unfinished")).report(output);
+            let _ = failure.with_hint(format!("{name} stays unfinished")).report(output);
         }
     }
 
     /// Checks that all pieces are present, and writes the manifest. This makes the backup complete.
-    async fn finish(&self, work: &Work, pieces: Vec<String>) -> Result<(), Failure> {
-        let files = self.place.files(&work.name).await?;
+    async fn finish(&self, work: &PendingBackup, pieces: Vec<String>) -> Result<(), Failure> {
+        let files = self.destination.files(&work.name).await?;
         if let Some(piece) = missing(&files, &pieces) {
             return Err(Failure::conflict(format!(
                 "piece {piece} of {} was removed while the backup was in progress: repeat the command",
@@ -248,36 +248,36 @@ impl Maker {
             None => (None, None),
         };
         let manifest = Manifest::of(&work.held, encryption, pieces).to_text(cipher);
-        self.place
+        self.destination
             .put(&format!("{}/{MANIFEST}", work.name), manifest.into())
             .await
     }
 
     /// Removes `unfinished.json` and old backups. The new backup is complete even if this fails.
-    async fn tidy_up(&self, work: &Work, output: &Output) -> Result<(), Failure> {
+    async fn clean_up(&self, work: &PendingBackup, output: &Output) -> Result<(), Failure> {
         // Ignore a failure: the file has no effect once the manifest exists, and a locked bucket may refuse to remove
         // it.
-        let _ = self.place.remove(&format!("{}/{UNFINISHED}", work.name)).await;
+        let _ = self.destination.remove(&format!("{}/{UNFINISHED}", work.name)).await;
         let Some(keep) = self.keep else { return Ok(()) };
-        let removed = remove_old(&self.place, &work.name, &work.held, keep, output).await;
-        removed.map_err(|failure| failure.midway(format!("the new backup {} is complete", work.name)))
+        let removed = remove_old(&self.destination, &work.name, &work.held, keep, output).await;
+        removed.map_err(|failure| failure.with_hint(format!("the new backup {} is complete", work.name)))
     }
 
     /// Records a scheduled backup in the cluster, so that the nodes can report it in their metrics.
-    async fn tell(&self, work: &Work) -> Result<(), Failure> {
+    async fn record_in_cluster(&self, work: &PendingBackup) -> Result<(), Failure> {
         let Some((place, every)) = &self.schedule else {
             return Ok(());
         };
-        let newest = Newest {
+        let newest = NewestBackup {
             place: place.clone(),
             taken_at: work.held.taken_at.clone(),
             every_s: every.as_secs(),
         };
-        let client = self.client.with_times(TELL_WITHIN, TELL_WITHIN / 4);
+        let client = self.client.with_times(RECORD_TIMEOUT, RECORD_TIMEOUT / 4);
         let value = serde_json::to_value(&newest).expect("it is plain JSON");
         let told = client.put_data(&key_of(place), value).await;
         let whole = format!("{} is complete, but the nodes' metrics do not show it", work.name);
-        told.map(drop).map_err(|error| Failure::from(error).midway(whole))
+        told.map(drop).map_err(|error| Failure::from(error).with_hint(whole))
     }
 }
 
@@ -298,8 +298,8 @@ mod tests {
     use quorate_client::Error;
     use serde_json::json;
 
-    use super::super::copy::SILENT_MAX;
-    use super::super::held;
+    use super::super::copy::UNREACHABLE_RETRY_MAX;
+    use super::super::test_backup;
     use super::*;
     use crate::cli::output::Format;
     use crate::cli::testing::{client, refusal, serve};
@@ -335,10 +335,10 @@ mod tests {
         served
     }
 
-    fn maker(url: &str, dir: &Path) -> Maker {
-        Maker {
+    fn maker(url: &str, dir: &Path) -> BackupCreator {
+        BackupCreator {
             client: client(url),
-            place: Place::parse(dir.to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place"),
+            destination: Destination::parse(dir.to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place"),
             key: None,
             level: Level::Linearizable,
             keep: None,
@@ -348,20 +348,20 @@ mod tests {
 
     /// Otherwise one `create` could remove the pieces that another is still copying.
     #[tokio::test]
-    async fn only_what_its_node_has_given_up_is_removed() {
+    async fn an_unfinished_backup_is_removed_only_if_its_node_discarded_it() {
         for (status, code, stays) in [(403, "forbidden", true), (404, "not_found", false)] {
             let tmp = tempfile::tempdir().expect("a directory");
             let maker = maker(&node(status, code).await, tmp.path());
             let unfinished = Unfinished {
-                held: held("c"),
+                held: test_backup("c"),
                 encryption: None,
             };
             let text = serde_json::to_vec(&unfinished).expect("it is plain JSON");
             let path = format!("quorate-20200101T000000Z/{UNFINISHED}");
-            maker.place.put(&path, text.into()).await.expect("it is written");
-            let made = maker.make(&Output::new(Format::Json)).await;
+            maker.destination.put(&path, text.into()).await.expect("it is written");
+            let made = maker.create(&Output::new(Format::Json)).await;
             assert!(made.is_err(), "{made:?}");
-            assert_eq!(maker.place.has(&path).await.expect("a place"), stays, "{code}");
+            assert_eq!(maker.destination.has(&path).await.expect("a place"), stays, "{code}");
         }
     }
 
@@ -370,18 +370,18 @@ mod tests {
     async fn a_dead_node_with_an_unfinished_backup_does_not_delay_the_next_one() {
         let tmp = tempfile::tempdir().expect("a directory");
         let maker = maker(&node(403, "forbidden").await, tmp.path());
-        let mut held = held("c");
+        let mut held = test_backup("c");
         held.node = 2;
         let unfinished = Unfinished { held, encryption: None };
         let text = serde_json::to_vec(&unfinished).expect("it is plain JSON");
         let path = format!("quorate-20200101T000000Z/{UNFINISHED}");
-        maker.place.put(&path, text.into()).await.expect("it is written");
+        maker.destination.put(&path, text.into()).await.expect("it is written");
         // A refusal from node 1 proves that the command tried to start a new backup.
         let output = Output::new(Format::Json);
-        let made = tokio::time::timeout(SILENT_MAX / 2, maker.make(&output));
+        let made = tokio::time::timeout(UNREACHABLE_RETRY_MAX / 2, maker.create(&output));
         let made = made.await.expect("the command does not wait for node 2");
         assert!(matches!(made, Err(Failure::Client(Error::Refused(_)))), "{made:?}");
-        assert!(maker.place.has(&path).await.expect("a place"));
+        assert!(maker.destination.has(&path).await.expect("a place"));
     }
 
     #[test]

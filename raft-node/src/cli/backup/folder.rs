@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::cipher::{Cipher, Key};
 use super::manifest::{Manifest, sha256, unhex};
-use super::place::Place;
+use super::place::Destination;
 use crate::cli::exit::Failure;
 
 pub(super) const MANIFEST: &str = "manifest.json";
@@ -46,7 +46,7 @@ pub(super) fn parse_piece(name: &str) -> Option<(u64, String)> {
 }
 
 /// Returns the sorted names of all backups, including incomplete ones.
-pub(super) async fn all(place: &Place) -> Result<Vec<String>, Failure> {
+pub(super) async fn backup_names(place: &Destination) -> Result<Vec<String>, Failure> {
     let mut names = place.folders().await?;
     names.retain(|name| time_of(name).is_some());
     Ok(names)
@@ -56,12 +56,12 @@ pub(super) async fn all(place: &Place) -> Result<Vec<String>, Failure> {
 ///
 /// Release c424683 did not see earlier backups under an escaped prefix, so a wrong clock may have left those names out
 /// of order. Such backups are ordered by their positions instead, separately for each cluster.
-pub(super) async fn in_order(place: &Place) -> Result<Vec<String>, Failure> {
-    let mut names = all(place).await?;
+pub(super) async fn in_order(place: &Destination) -> Result<Vec<String>, Failure> {
+    let mut names = backup_names(place).await?;
     let mut clusters = BTreeMap::<String, Vec<_>>::new();
     for (at, name) in names.iter().enumerate().filter(|(_, name)| place.is_escaped(name)) {
-        if let State::Whole(manifest) = state_of(place, name).await? {
-            let backup = (manifest.reach(), name.clone(), at);
+        if let State::Complete(manifest) = state_of(place, name).await? {
+            let backup = (manifest.epoch_and_revision(), name.clone(), at);
             clusters.entry(manifest.cluster_id).or_default().push(backup);
         }
     }
@@ -76,9 +76,9 @@ pub(super) async fn in_order(place: &Place) -> Result<Vec<String>, Failure> {
 }
 
 /// Returns the time of the newest backup that is known to be complete.
-pub(super) async fn newest_taken_at(place: &Place) -> Result<Option<Timestamp>, Failure> {
+pub(super) async fn newest_taken_at(place: &Destination) -> Result<Option<Timestamp>, Failure> {
     for name in in_order(place).await?.into_iter().rev() {
-        if let State::Whole(manifest) = state_of(place, &name).await? {
+        if let State::Complete(manifest) = state_of(place, &name).await? {
             return Ok(manifest.taken_at.parse().ok());
         }
     }
@@ -87,7 +87,7 @@ pub(super) async fn newest_taken_at(place: &Place) -> Result<Option<Timestamp>, 
 
 /// The state of a backup, judged by its manifest.
 pub(super) enum State {
-    Whole(Box<Manifest>),
+    Complete(Box<Manifest>),
     /// There is no manifest.
     Unfinished,
     Damaged(Failure),
@@ -97,11 +97,13 @@ pub(super) enum State {
 
 /// Returns the state of a backup. Fails only if the entire destination is unreachable, so that one bad backup does not
 /// hide the others.
-pub(super) async fn state_of(place: &Place, name: &str) -> Result<State, Failure> {
+pub(super) async fn state_of(place: &Destination, name: &str) -> Result<State, Failure> {
     Ok(match place.get(&format!("{name}/{MANIFEST}")).await {
-        Ok(Some(text)) => Manifest::parse(name, &text).map_or_else(State::Damaged, |whole| State::Whole(whole.into())),
+        Ok(Some(text)) => {
+            Manifest::parse(name, &text).map_or_else(State::Damaged, |whole| State::Complete(whole.into()))
+        }
         Ok(None) => State::Unfinished,
-        Err(failure) => State::Unreadable(place.unless_down(failure).await?),
+        Err(failure) => State::Unreadable(place.fail_if_unreachable(failure).await?),
     })
 }
 
@@ -109,13 +111,13 @@ pub(super) async fn state_of(place: &Place, name: &str) -> Result<State, Failure
 pub(super) struct Folder<'a> {
     pub(super) name: String,
     pub(super) manifest: Manifest,
-    place: &'a Place,
+    destination: &'a Destination,
     cipher: Option<Cipher>,
 }
 
 impl<'a> Folder<'a> {
     /// Opens the backup called `name`, or the newest complete backup if `name` is `None`.
-    pub(super) async fn open(place: &'a Place, key: Option<&Key>, name: Option<&str>) -> Result<Self, Failure> {
+    pub(super) async fn open(place: &'a Destination, key: Option<&Key>, name: Option<&str>) -> Result<Self, Failure> {
         let names = match name {
             Some(name) => vec![name.trim_end_matches('/').to_owned()],
             None => in_order(place).await?,
@@ -127,12 +129,12 @@ impl<'a> Folder<'a> {
             let manifest = Manifest::parse(&name, &text)?;
             let cipher = Cipher::open(&name, key, manifest.encryption.as_ref())?;
             if let Some(cipher) = &cipher {
-                Manifest::check_mark(&name, &text, cipher)?;
+                Manifest::check_auth_tag(&name, &text, cipher)?;
             }
             return Ok(Self {
                 name,
                 manifest,
-                place,
+                destination: place,
                 cipher,
             });
         }
@@ -160,22 +162,26 @@ impl<'a> Folder<'a> {
     }
 
     /// Returns the expected digest of a piece's stored bytes.
-    fn expected(&self, piece: u64) -> &str {
+    fn expected_digest(&self, piece: u64) -> &str {
         &self.manifest.pieces[usize::try_from(piece - 1).expect("a piece of this backup")]
     }
 
     /// Reads, verifies and decrypts a piece. Pieces are numbered from 1.
     pub(super) async fn piece(&self, piece: u64) -> Result<Vec<u8>, Failure> {
-        let (name, expected) = (&self.name, self.expected(piece));
+        let (name, expected) = (&self.name, self.expected_digest(piece));
         let damaged = |why: &str| Failure::damaged(format!("piece {piece} of {name} {why}: use another backup"));
         let path = format!("{name}/{}", piece_name(piece, expected));
-        let bytes = self.place.get(&path).await?.ok_or_else(|| damaged("is missing"))?;
+        let bytes = self
+            .destination
+            .get(&path)
+            .await?
+            .ok_or_else(|| damaged("is missing"))?;
         if sha256(&bytes) != expected {
             return Err(damaged("is damaged"));
         }
         match &self.cipher {
             Some(cipher) => cipher
-                .unseal(piece, piece == self.pieces(), &bytes)
+                .decrypt(piece, piece == self.pieces(), &bytes)
                 .ok_or_else(|| damaged("cannot be decrypted")),
             None => Ok(bytes.into()),
         }
@@ -185,10 +191,10 @@ impl<'a> Folder<'a> {
     pub(super) fn is_piece(&self, piece: u64, bytes: &[u8]) -> bool {
         let stored = match &self.cipher {
             // Encrypting the same piece always gives the same bytes.
-            Some(cipher) => sha256(&cipher.seal(piece, piece == self.pieces(), bytes)),
+            Some(cipher) => sha256(&cipher.encrypt(piece, piece == self.pieces(), bytes)),
             None => sha256(bytes),
         };
-        stored == self.expected(piece)
+        stored == self.expected_digest(piece)
     }
 }
 
@@ -197,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_sort_by_time_and_say_it() {
+    fn names_sort_by_time_and_contain_it() {
         let time: Timestamp = "2026-12-23T04:53:20Z".parse().expect("a time");
         for (last, name) in [
             (None, "quorate-20261223T045320Z"),
@@ -214,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn only_whole_pieces_are_taken_for_pieces() {
+    fn partial_files_are_not_parsed_as_pieces() {
         let piece = piece_name(17, &sha256(b"x"));
         assert_eq!(parse_piece(&piece), Some((17, sha256(b"x"))));
         for name in [MANIFEST, &piece[..piece.len() - 2], &format!("{piece}.part")] {

@@ -7,7 +7,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::cli::exit::Failure;
 
 /// The signals that interrupt a command, with their numbers.
-const ENDING: [(u8, SignalKind); 3] = [
+const STOP_SIGNALS: [(u8, SignalKind); 3] = [
     (1, SignalKind::hangup()),
     (2, SignalKind::interrupt()),
     (15, SignalKind::terminate()),
@@ -17,7 +17,7 @@ const ENDING: [(u8, SignalKind); 3] = [
 /// destructors.
 pub(super) async fn or_interrupted<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let mut interrupted = FuturesUnordered::new();
-    for (number, kind) in ENDING {
+    for (number, kind) in STOP_SIGNALS {
         // Skip signals that the process was told to ignore, for example by `nohup`.
         if !is_ignored(number) {
             let mut signals = signal(kind).map_err(Failure::local)?;

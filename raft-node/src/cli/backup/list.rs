@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use super::folder::{State, in_order, state_of};
-use super::place::Place;
-use super::size;
+use super::format_size;
+use super::place::Destination;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
@@ -35,11 +35,11 @@ struct Entry {
 
 impl List {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
-        let place = Place::parse(&self.place, output)?;
+        let place = Destination::parse(&self.place, output)?;
         let (mut backups, mut failures) = (Vec::new(), Vec::new());
         for name in in_order(&place).await? {
             let (state, manifest) = match state_of(&place, &name).await? {
-                State::Whole(manifest) => ("whole", Some(*manifest)),
+                State::Complete(manifest) => ("whole", Some(*manifest)),
                 // Some stores still list a folder after all its files were removed.
                 State::Unfinished if place.files(&name).await?.is_empty() => continue,
                 State::Unfinished => ("unfinished", None),
@@ -66,7 +66,7 @@ impl List {
         failures
             .into_iter()
             .next()
-            .map_or(Ok(()), |first| Err(first.midway(hint)))
+            .map_or(Ok(()), |first| Err(first.with_hint(hint)))
     }
 }
 
@@ -75,7 +75,7 @@ fn row(entry: &Entry) -> Vec<String> {
         entry.backup.clone(),
         entry.state.to_owned(),
         entry.taken_at.clone().unwrap_or_default(),
-        entry.bytes.map(size).unwrap_or_default(),
+        entry.bytes.map(format_size).unwrap_or_default(),
         entry.cluster_id.clone().unwrap_or_default(),
         if entry.encrypted { "encrypted" } else { "" }.to_owned(),
     ]

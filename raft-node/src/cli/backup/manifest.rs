@@ -50,7 +50,7 @@ impl Manifest {
     }
 
     /// Returns the epoch and the revision of the backup, which show how much of the cluster's history it contains.
-    pub(super) fn reach(&self) -> Option<(u32, u64)> {
+    pub(super) fn epoch_and_revision(&self) -> Option<(u32, u64)> {
         let position: Position = self.position.parse().ok()?;
         Some((position.epoch.0, position.revision.0))
     }
@@ -71,7 +71,7 @@ impl Manifest {
             .expect("it is an object with fields")
             .to_owned();
         if let Some(cipher) = cipher {
-            let mark = cipher.mark(&text);
+            let mark = cipher.auth_tag(&text);
             text = format!("{text}{MARK}{mark}\"");
         }
         let checksum = sha256(text.as_bytes());
@@ -102,11 +102,11 @@ impl Manifest {
     }
 
     /// Verifies the authentication tag, which proves that the manifest's author had the key.
-    pub(super) fn check_mark(name: &str, text: &[u8], cipher: &Cipher) -> Result<(), Failure> {
+    pub(super) fn check_auth_tag(name: &str, text: &[u8], cipher: &Cipher) -> Result<(), Failure> {
         let text = String::from_utf8_lossy(text);
         let marked = text.rsplit_once(CHECKSUM).and_then(|(body, _)| body.rsplit_once(MARK));
         match marked {
-            Some((body, mark)) if mark.trim_end_matches('"') == cipher.mark(body) => Ok(()),
+            Some((body, mark)) if mark.trim_end_matches('"') == cipher.auth_tag(body) => Ok(()),
             _ => Err(Failure::damaged(format!(
                 "the manifest of {name} was changed by somebody who does not have its key"
             ))),

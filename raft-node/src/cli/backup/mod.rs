@@ -36,8 +36,8 @@ use clap::Subcommand;
 use quorate_client::Client;
 
 use self::cipher::Key;
-use self::place::Place;
-pub(super) use self::restore::{give_to_owner, next_steps};
+use self::place::Destination;
+pub(super) use self::restore::{chown_to_dir_owner, next_steps};
 use super::exit::Failure;
 use super::output::Output;
 
@@ -90,7 +90,7 @@ pub(crate) enum Backup {
 
 /// The location of the backups, and their encryption key.
 #[derive(Debug, clap::Args)]
-struct Stored {
+struct DestinationArgs {
     /// Where the backups are stored: a directory, or s3://BUCKET/PREFIX
     place: String,
     /// The file with the key that encrypts and decrypts the backups: 64 hexadecimal digits
@@ -98,10 +98,10 @@ struct Stored {
     key_file: Option<PathBuf>,
 }
 
-impl Stored {
-    fn open(&self, output: &Output) -> Result<(Place, Option<Key>), Failure> {
+impl DestinationArgs {
+    fn open(&self, output: &Output) -> Result<(Destination, Option<Key>), Failure> {
         let key = self.key_file.as_deref().map(Key::read).transpose()?;
-        Ok((Place::parse(&self.place, output)?, key))
+        Ok((Destination::parse(&self.place, output)?, key))
     }
 }
 
@@ -125,7 +125,7 @@ fn now_us() -> u64 {
 /// Returns the start time for a new cluster, which is the current time. Warns if the data's last write, at
 /// `written_ms`, is in the future. A wrong clock is not an error, because the new cluster's ids are larger than all ids
 /// in the data regardless of this time.
-pub(super) fn begins_us(written_ms: u64, output: &Output) -> u64 {
+pub(super) fn cluster_start_us(written_ms: u64, output: &Output) -> u64 {
     let now_us = now_us();
     let ahead_s = written_ms.saturating_sub(now_us / 1000) / 1000;
     if ahead_s > 0 {
@@ -158,7 +158,7 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 /// Formats a size for people, such as `1.5 GiB`.
-pub(super) fn size(bytes: u64) -> String {
+pub(super) fn format_size(bytes: u64) -> String {
     let mut value = bytes as f64;
     for unit in ["bytes", "KiB", "MiB", "GiB"] {
         if value < 1024.0 {
@@ -174,7 +174,7 @@ pub(super) fn size(bytes: u64) -> String {
 
 /// Returns a node's description of a backup that it holds, for tests.
 #[cfg(test)]
-fn held(cluster_id: &str) -> quorate_client::wire::Backup {
+fn test_backup(cluster_id: &str) -> quorate_client::wire::Backup {
     quorate_client::wire::Backup {
         backup: "held".to_owned(),
         node: 1,
@@ -216,7 +216,10 @@ mod tests {
 
     #[test]
     fn sizes_are_short() {
-        assert_eq!((size(7).as_str(), size(1536).as_str()), ("7 bytes", "1.5 KiB"));
-        assert_eq!(size(5 << 40), "5.0 TiB");
+        assert_eq!(
+            (format_size(7).as_str(), format_size(1536).as_str()),
+            ("7 bytes", "1.5 KiB")
+        );
+        assert_eq!(format_size(5 << 40), "5.0 TiB");
     }
 }

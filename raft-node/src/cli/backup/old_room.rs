@@ -6,8 +6,8 @@ use std::io::Write;
 use jiff::Timestamp;
 use quorate_client::wire;
 use quorate_state_machine::{
-    Ask, Caller, Code, Fatal, FindUsers, GetChanges, GetRoom, GetUser, ListMembers, Mentions, Message, Query, Role,
-    Room, RoomChangeBody, RoomCursor, Seq, SpaceId, UserId, View, query,
+    Caller, Code, Fatal, FindUsers, GetChanges, GetRoom, GetUser, ListMembers, Mentions, Message, Query, Role, Room,
+    RoomChangeBody, RoomCursor, Seq, SpaceId, TypedQuery, UserId, View, query,
 };
 use serde_json::{Value, json};
 
@@ -33,13 +33,13 @@ pub(super) struct OldMember {
 
 impl OldMember {
     pub(super) fn is(&self, user: &wire::User) -> bool {
-        is_same(user, self.id, self.created_at_ms)
+        is_same_user(user, self.id, self.created_at_ms)
     }
 }
 
 /// Returns whether a user of the running cluster is the backup's user with this id and creation time. The name is not
 /// enough, because it may have been reused. The id is not enough, because every cluster numbers its users from 1.
-pub(super) fn is_same(user: &wire::User, id: u64, created_at_ms: u64) -> bool {
+pub(super) fn is_same_user(user: &wire::User, id: u64, created_at_ms: u64) -> bool {
     let created_at = user.created_at.parse::<Timestamp>().ok();
     user.id == id && created_at.and_then(|time| u64::try_from(time.as_millisecond()).ok()) == Some(created_at_ms)
 }
@@ -51,14 +51,14 @@ pub(super) fn created_at_ms(view: &dyn View, ids: &[u64]) -> anyhow::Result<BTre
         names: Vec::new(),
         ids: ids.iter().copied().map(UserId).collect(),
     };
-    let users = ask(view, named)?.map_err(refused)?;
+    let users = query_as_root(view, named)?.map_err(refused)?;
     Ok(users.into_iter().map(|user| (user.id.0, user.created_at_ms)).collect())
 }
 
 impl OldRoom {
     /// Reads a room and its members. Returns `None` if there is no such room.
     pub(super) fn read(view: &dyn View, name: &str) -> anyhow::Result<Option<Self>> {
-        let Ok(room) = ask(view, GetRoom { room: name.to_owned() })? else {
+        let Ok(room) = query_as_root(view, GetRoom { room: name.to_owned() })? else {
             return Ok(None);
         };
         let mut members = Vec::new();
@@ -69,10 +69,10 @@ impl OldRoom {
                 after,
                 limit: PAGE,
             };
-            let page = ask(view, page)?.map_err(refused)?;
+            let page = query_as_root(view, page)?.map_err(refused)?;
             for member in page.items {
                 let user = member.user.clone();
-                let Ok(user) = ask(view, GetUser { user })? else {
+                let Ok(user) = query_as_root(view, GetUser { user })? else {
                     continue;
                 };
                 members.push(OldMember {
@@ -92,7 +92,7 @@ impl OldRoom {
 
 /// Writes the next pages of messages after `last` as JSON lines. Returns the seq to continue after, or `None` if no
 /// messages remain.
-pub(super) fn write_some(
+pub(super) fn write_pages(
     view: &dyn View,
     name: &str,
     mut last: Seq,
@@ -106,7 +106,7 @@ pub(super) fn write_some(
             after: RoomCursor::AfterSeq(last),
             limit: PAGE,
         };
-        let page = ask(view, changes)?.map_err(refused)?;
+        let page = query_as_root(view, changes)?.map_err(refused)?;
         for item in &page.items {
             if let RoomChangeBody::Message(message) = &item.body {
                 last = message.seq;
@@ -121,7 +121,7 @@ pub(super) fn write_some(
     Ok(Some(last))
 }
 
-fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Result<Q::Answer, Code>, Fatal> {
+fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Result<Q::Answer, Code>, Fatal> {
     let mut asked = Query {
         space: SpaceId::MAIN,
         caller: Caller::Root,

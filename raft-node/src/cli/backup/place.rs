@@ -7,16 +7,18 @@ use super::directory::Directory;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-pub(super) enum Place {
+pub(super) enum Destination {
     Directory(Directory),
     Bucket(Box<Bucket>),
 }
 
-impl Place {
+impl Destination {
     /// Parses a path, `file://PATH` or `s3://BUCKET/PREFIX`. Does not access the destination.
     pub(super) fn parse(text: &str, output: &Output) -> Result<Self, Failure> {
         if text.trim().is_empty() || text == "file://" {
-            return Err(Failure::Usage("PLACE is empty: give a directory or s3://BUCKET/PREFIX".into()));
+            return Err(Failure::Usage(
+                "PLACE is empty: give a directory or s3://BUCKET/PREFIX".into(),
+            ));
         }
         match text.split_once("://") {
             Some(("s3", rest)) => Ok(Self::Bucket(Box::new(Bucket::parse(rest, output)?))),
@@ -33,66 +35,66 @@ impl Place {
     /// Writes a file atomically.
     pub(super) async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
         match self {
-            Place::Directory(directory) => {
+            Destination::Directory(directory) => {
                 // Write on a blocking thread, so that a slow mount does not stall the downloads from the node.
                 let (directory, path) = (directory.clone(), path.to_owned());
                 let put = tokio::task::spawn_blocking(move || directory.put(&path, &bytes));
                 put.await.map_err(Failure::local)?
             }
-            Place::Bucket(bucket) => bucket.put(path, bytes).await,
+            Destination::Bucket(bucket) => bucket.put(path, bytes).await,
         }
     }
 
     /// Reads a file. Returns `None` if it does not exist.
     pub(super) async fn get(&self, path: &str) -> Result<Option<Bytes>, Failure> {
         match self {
-            Place::Directory(directory) => directory.get(path),
-            Place::Bucket(bucket) => bucket.get(path).await,
+            Destination::Directory(directory) => directory.get(path),
+            Destination::Bucket(bucket) => bucket.get(path).await,
         }
     }
 
     pub(super) async fn has(&self, path: &str) -> Result<bool, Failure> {
         match self {
-            Place::Directory(directory) => directory.has(path),
-            Place::Bucket(bucket) => bucket.has(path).await,
+            Destination::Directory(directory) => directory.has(path),
+            Destination::Bucket(bucket) => bucket.has(path).await,
         }
     }
 
     /// Returns the sorted names of all folders.
     pub(super) async fn folders(&self) -> Result<Vec<String>, Failure> {
         let mut folders = match self {
-            Place::Directory(directory) => directory.folders()?,
-            Place::Bucket(bucket) => bucket.folders().await?,
+            Destination::Directory(directory) => directory.folders()?,
+            Destination::Bucket(bucket) => bucket.folders().await?,
         };
         folders.sort();
         Ok(folders)
     }
 
-    /// Returns whether [`Place::folders`] found this folder under the escaped prefix of a bucket.
+    /// Returns whether [`Destination::folders`] found this folder under the escaped prefix of a bucket.
     pub(super) fn is_escaped(&self, folder: &str) -> bool {
-        matches!(self, Place::Bucket(bucket) if bucket.is_escaped(folder))
+        matches!(self, Destination::Bucket(bucket) if bucket.is_escaped(folder))
     }
 
     /// Returns the names of the files in a folder.
     pub(super) async fn files(&self, folder: &str) -> Result<Vec<String>, Failure> {
         match self {
-            Place::Directory(directory) => directory.files(folder),
-            Place::Bucket(bucket) => bucket.files(folder).await,
+            Destination::Directory(directory) => directory.files(folder),
+            Destination::Bucket(bucket) => bucket.files(folder).await,
         }
     }
 
     /// Removes a file. A missing file is not an error.
     pub(super) async fn remove(&self, path: &str) -> Result<(), Failure> {
         match self {
-            Place::Directory(directory) => directory.remove(path),
-            Place::Bucket(bucket) => bucket.remove(path).await,
+            Destination::Directory(directory) => directory.remove(path),
+            Destination::Bucket(bucket) => bucket.remove(path).await,
         }
     }
 
     /// Returns `Ok(failure)` if the failure affects only one backup, and an error if the entire destination is
     /// unreachable. Without this check, a caller that continues with the next backup would repeat the full wait for
     /// each one.
-    pub(super) async fn unless_down(&self, failure: Failure) -> Result<Failure, Failure> {
+    pub(super) async fn fail_if_unreachable(&self, failure: Failure) -> Result<Failure, Failure> {
         if is_outage(&failure) {
             self.folders().await?;
         }
@@ -106,21 +108,19 @@ impl Place {
         self.remove(&first).await?;
         // Stop if `first` survived. Removing the other files would leave a damaged backup that looks complete.
         if self.has(&first).await? {
-            return Err(Failure::conflict(format!(
-                "{first} still exists after it was removed"
-            )));
+            return Err(Failure::conflict(format!("{first} still exists after it was removed")));
         }
         for file in self.files(folder).await? {
             self.remove(&format!("{folder}/{file}")).await?;
         }
         match self {
-            Place::Directory(directory) => directory.remove_folder(folder),
-            Place::Bucket(bucket) => bucket.remove_marker(folder).await,
+            Destination::Directory(directory) => directory.remove_folder(folder),
+            Destination::Bucket(bucket) => bucket.remove_marker(folder).await,
         }
     }
 }
 
 /// Returns whether a bucket request failed with a transient error and ran out of retries.
 pub(super) fn is_outage(failure: &Failure) -> bool {
-    matches!(failure, Failure::No(503, ..))
+    matches!(failure, Failure::Detected(503, ..))
 }

@@ -8,14 +8,14 @@ use quorate_client::Client;
 use quorate_state_machine::VERSION_MAX;
 use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
-use quorate_storage::state::{RocksState, StateOptions, StateStore, begin_state};
+use quorate_storage::state::{RocksState, StateOptions, StateStore, create_from_checkpoint};
 use quorate_storage::transfer::{FileEntry, PieceWriter, Pieces};
-use raft_node::founding::begin_new_life;
+use raft_node::founding::begin_new_epoch;
 use serde::Serialize;
 
-use super::contents::{self, Counted, Destination};
+use super::contents::{self, ExtractTo, FileCounts};
 use super::folder::Folder;
-use super::{Stored, begins_us, room, size};
+use super::{DestinationArgs, cluster_start_us, format_size, room};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
@@ -23,7 +23,7 @@ use crate::cli::progress::Progress;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Restore {
     #[command(flatten)]
-    stored: Stored,
+    stored: DestinationArgs,
     /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
     backup: Option<String>,
     /// The data directory to restore into. It is created if it does not exist
@@ -48,7 +48,7 @@ struct Restored {
     data_dir: String,
     bytes: u64,
     #[serde(flatten)]
-    contents: Counted,
+    contents: FileCounts,
 }
 
 impl Restore {
@@ -66,7 +66,7 @@ impl Restore {
             return room::restore(&client, &folder, &work_dir, room, self.to.as_deref(), output).await;
         }
         let dir = self.data_dir.expect("clap requires --data-dir without --room");
-        let contents = fill(&folder, &dir, output).await?;
+        let contents = restore_data_dir(&folder, &dir, output).await?;
         let restored = Restored {
             backup: folder.name.clone(),
             taken_at: folder.manifest.taken_at.clone(),
@@ -78,7 +78,7 @@ impl Restore {
             format!(
                 "{} ({}, taken at {}) is in {}{}\n{}",
                 restored.backup,
-                size(restored.bytes),
+                format_size(restored.bytes),
                 restored.taken_at,
                 restored.data_dir,
                 restored.contents.warning(),
@@ -96,9 +96,9 @@ pub(in crate::cli) fn next_steps(dir: &str) -> String {
     )
 }
 
-async fn fill(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<Counted, Failure> {
+async fn restore_data_dir(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<FileCounts, Failure> {
     let taken_at = folder.manifest.taken_at.parse::<Timestamp>().unwrap_or_default();
-    let begins_us = begins_us(u64::try_from(taken_at.as_millisecond()).unwrap_or_default(), output);
+    let begins_us = cluster_start_us(u64::try_from(taken_at.as_millisecond()).unwrap_or_default(), output);
     let seed = SeedDir::begin(dir, &format!("the backup {}", folder.name)).map_err(|error| match error {
         error @ quorate_storage::OpenError::Occupied { .. } => Failure::Usage(error.to_string()),
         error => Failure::local(error),
@@ -106,17 +106,17 @@ async fn fill(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<Counte
     let checkpoint = seed.incoming_dir().join("state");
     unpack(folder, &checkpoint).await?;
     let files = FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
-    let counted = contents::read(folder, Destination::Node(&files), |_| true).await?;
-    begin_state(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
+    let counted = contents::read(folder, ExtractTo::Node(&files), |_| true).await?;
+    create_from_checkpoint(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "the restored state has failed"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;
     // Hashing reads every row and verifies the database's own checksums. This detects damage from before the backup was
     // taken.
     state.state_hash().map_err(Failure::local)?;
-    begin_new_life(&state, begins_us).map_err(Failure::Local)?;
+    begin_new_epoch(&state, begins_us).map_err(Failure::Local)?;
     drop(state);
     seed.finish().map_err(Failure::local)?;
-    give_to_owner(dir).map_err(Failure::local)?;
+    chown_to_dir_owner(dir).map_err(Failure::local)?;
     Ok(counted)
 }
 
@@ -141,7 +141,7 @@ pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failur
             bytes.truncate(pieces.bytes_of(piece - 1) as usize);
             writer.write(piece - 1, &bytes).map_err(Failure::local)?;
         }
-        progress.at((piece * manifest.piece_bytes).min(manifest.bytes) >> 20);
+        progress.set_position((piece * manifest.piece_bytes).min(manifest.bytes) >> 20);
         // Yield, so that a signal can interrupt the command here.
         tokio::task::yield_now().await;
     }
@@ -150,7 +150,7 @@ pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failur
 
 /// If running as root, gives everything in `dir` to the owner of `dir`. Root often restores for a service that runs as
 /// another user.
-pub(in crate::cli) fn give_to_owner(dir: &Path) -> std::io::Result<()> {
+pub(in crate::cli) fn chown_to_dir_owner(dir: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::{MetadataExt, chown};
     let owner = std::fs::metadata(dir)?;
     if !nix::unistd::geteuid().is_root() || owner.uid() == 0 {

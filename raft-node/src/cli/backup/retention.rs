@@ -6,7 +6,7 @@ use quorate_client::wire;
 
 use super::create::Unfinished;
 use super::folder::{MANIFEST, State, UNFINISHED, in_order, state_of, time_of};
-use super::place::Place;
+use super::place::Destination;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
@@ -20,7 +20,7 @@ const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);
 /// An unreadable backup is kept and does not count towards `keep`. It causes an error after the other backups have been
 /// handled.
 pub(super) async fn remove_old(
-    place: &Place,
+    place: &Destination,
     made: &str,
     held: &wire::Backup,
     keep: u32,
@@ -29,13 +29,15 @@ pub(super) async fn remove_old(
     let (mut ours, mut gone, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for name in in_order(place).await? {
         match state_of(place, &name).await? {
-            State::Whole(manifest) if manifest.cluster_id == held.cluster_id => ours.push((name, manifest.reach())),
+            State::Complete(manifest) if manifest.cluster_id == held.cluster_id => {
+                ours.push((name, manifest.epoch_and_revision()))
+            }
             State::Unfinished if name.as_str() < made => match is_abandoned(place, &name, held).await {
                 Ok(true) => gone.push(name),
                 Ok(false) => {}
-                Err(failure) => unread.push((name, place.unless_down(failure).await?)),
+                Err(failure) => unread.push((name, place.fail_if_unreachable(failure).await?)),
             },
-            State::Whole(_) | State::Unfinished => {}
+            State::Complete(_) | State::Unfinished => {}
             State::Damaged(failure) | State::Unreadable(failure) => unread.push((name, failure)),
         }
     }
@@ -57,7 +59,7 @@ pub(super) async fn remove_old(
     let mut failures = Vec::new();
     for name in &gone {
         if let Err(failure) = place.remove_folder(name, MANIFEST).await {
-            failures.push(place.unless_down(failure).await?);
+            failures.push(place.fail_if_unreachable(failure).await?);
         }
     }
     let hint = match failures.len() {
@@ -68,12 +70,12 @@ pub(super) async fn remove_old(
     failures
         .into_iter()
         .next()
-        .map_or(Ok(()), |first| Err(first.midway(hint)))
+        .map_or(Ok(()), |first| Err(first.with_hint(hint)))
 }
 
 /// Returns whether an unfinished backup started more than `UNFINISHED_MAX` before `newer`. A start time that far after
 /// `newer` counts too, because it comes from a wrong clock.
-async fn is_abandoned(place: &Place, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
+async fn is_abandoned(place: &Destination, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
     let text = place.get(&format!("{name}/{UNFINISHED}")).await?;
     let unfinished = text.map(|text| serde_json::from_slice::<Unfinished>(&text)).transpose();
     let unfinished = unfinished.map_err(|_| Failure::damaged(format!("{name}/{UNFINISHED} is damaged")))?;
@@ -88,15 +90,15 @@ async fn is_abandoned(place: &Place, name: &str, newer: &wire::Backup) -> Result
 mod tests {
     use tempfile::TempDir;
 
-    use super::super::folder::all;
-    use super::super::held;
+    use super::super::folder::backup_names;
     use super::super::manifest::Manifest;
+    use super::super::test_backup;
     use super::*;
     use crate::cli::output::Format;
 
     struct Backups {
         tmp: TempDir,
-        place: Place,
+        place: Destination,
     }
 
     /// Returns a backup name with a date far in the future, as a wrong clock would produce.
@@ -108,10 +110,11 @@ mod tests {
         /// Creates complete backups, each given as the day in its name, its cluster id and its revision.
         async fn of(backups: &[(u32, &str, u64)]) -> Self {
             let tmp = tempfile::tempdir().expect("a directory");
-            let place = Place::parse(tmp.path().to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place");
+            let place =
+                Destination::parse(tmp.path().to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place");
             let all = Self { tmp, place };
             for (day, cluster_id, revision) in backups {
-                let mut held = held(cluster_id);
+                let mut held = test_backup(cluster_id);
                 held.position = format!("1.1.{revision}");
                 let manifest = Manifest::of(&held, None, Vec::new()).to_text(None);
                 all.put(*day, MANIFEST, manifest).await;
@@ -127,8 +130,8 @@ mod tests {
         /// Runs `remove_old`. Returns whether it succeeded, and the names of the remaining backups.
         async fn keep(&self, made: u32, cluster_id: &str, keep: u32) -> (bool, Vec<String>) {
             let output = Output::new(Format::Json);
-            let removed = remove_old(&self.place, &name(made), &held(cluster_id), keep, &output).await;
-            (removed.is_ok(), all(&self.place).await.expect("names"))
+            let removed = remove_old(&self.place, &name(made), &test_backup(cluster_id), keep, &output).await;
+            (removed.is_ok(), backup_names(&self.place).await.expect("names"))
         }
     }
 
@@ -144,7 +147,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_cannot_be_read_stays_and_does_not_count_and_is_a_failure() {
+    async fn an_unreadable_backup_is_kept_not_counted_and_reported() {
         for (file, is_damaged) in [
             (MANIFEST, true),
             (MANIFEST, false),
@@ -170,7 +173,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn unfinished_backups_go_by_their_time_and_not_by_their_names() {
+    async fn unfinished_backups_expire_by_start_time_not_by_name() {
         let backups = Backups::of(&[(5, "a", 7)]).await;
         for (day, taken_at) in [
             (1, "2019-12-30"),
@@ -178,7 +181,7 @@ mod tests {
             (3, "2021-01-01"),
             (6, "2021-01-01"),
         ] {
-            let mut held = held("a");
+            let mut held = test_backup("a");
             held.taken_at = format!("{taken_at}T00:00:00.000Z");
             let text = serde_json::to_string(&Unfinished { held, encryption: None });
             backups.put(day, UNFINISHED, text.expect("JSON")).await;

@@ -6,7 +6,7 @@ use object_store::Error;
 use object_store::client::{HttpError, HttpErrorKind};
 use quorate_client::secret::redact;
 
-use super::answer::what_it_says;
+use super::answer::s3_error_message;
 use crate::cli::output::Output;
 
 /// The maximum number of attempts per request, unless `AWS_MAX_ATTEMPTS` is set. The pauses between them add up to 65
@@ -19,7 +19,7 @@ const PAUSE_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(20);
 
 /// Makes the request up to `attempts` times. Each pause is announced on standard error.
-pub(super) async fn repeat<T, F: Future<Output = Result<T, Error>>>(
+pub(super) async fn with_retries<T, F: Future<Output = Result<T, Error>>>(
     attempts: u32,
     output: &Output,
     request: impl Fn() -> F,
@@ -27,7 +27,7 @@ pub(super) async fn repeat<T, F: Future<Output = Result<T, Error>>>(
     let (mut attempt, mut time_outs, mut longest) = (1, 0, PAUSE_FIRST);
     loop {
         let error = match Box::pin(request()).await {
-            Err(error) if may_pass(&error) => error,
+            Err(error) if is_transient(&error) => error,
             done => return done,
         };
         time_outs += u32::from(kind(&error) == Some(HttpErrorKind::Timeout));
@@ -46,7 +46,7 @@ pub(super) async fn repeat<T, F: Future<Output = Result<T, Error>>>(
 
 /// Returns whether the error is transient, so that a retry may succeed. The `transport` and `answer` modules assign the
 /// error kinds.
-pub(super) fn may_pass(error: &Error) -> bool {
+pub(super) fn is_transient(error: &Error) -> bool {
     use HttpErrorKind::{Connect, Interrupted, Request, Timeout};
     matches!(kind(error), Some(Connect | Interrupted | Request | Timeout))
 }
@@ -55,7 +55,7 @@ pub(super) fn may_pass(error: &Error) -> bool {
 /// `object_store` repeats the whole response at each of its layers.
 pub(super) fn reason(error: &Error) -> String {
     let text = causes(error).last().map(ToString::to_string).unwrap_or_default();
-    what_it_says(&text).unwrap_or(text)
+    s3_error_message(&text).unwrap_or(text)
 }
 
 fn kind(error: &Error) -> Option<HttpErrorKind> {
@@ -90,7 +90,11 @@ mod tests {
                 let source = HttpError::new_boxed(kind, "no".into()).into();
                 Err::<(), _>(Error::Generic { store: "S3", source })
             };
-            assert!(repeat(ATTEMPTS, &Output::new(Format::Json), request).await.is_err());
+            assert!(
+                with_retries(ATTEMPTS, &Output::new(Format::Json), request)
+                    .await
+                    .is_err()
+            );
             assert_eq!(made.get(), attempts, "{kind:?}");
             assert!(waited_s.contains(&began.elapsed().as_secs()), "{kind:?}");
         }

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
-use quorate_storage::state::look_at_copy;
+use quorate_storage::state::inspect_checkpoint;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -18,15 +18,15 @@ use super::attachments::Attachments;
 use super::authors::Authors;
 use super::folder::Folder;
 use super::interrupt::or_interrupted;
-use super::old_room::{OldMember, OldRoom, write_some};
+use super::old_room::{OldMember, OldRoom, write_pages};
 use super::restore::unpack;
 use crate::cli::exit::Failure;
 use crate::cli::import;
-use crate::cli::output::{Output, visible};
+use crate::cli::output::{Output, escape_text};
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
 /// it created.
-const MARK: &str = "restoring_from";
+const RESTORING_ATTRIBUTE: &str = "restoring_from";
 /// The maximum number of users that the API accepts in one lookup.
 const USERS_AT_ONCE: usize = 100;
 /// The maximum number of names listed in one warning.
@@ -53,7 +53,7 @@ pub(super) async fn restore(
         let work = private_dir(work_dir)?;
         let state = work.path().join("state");
         unpack(folder, &state).await?;
-        let old = look_at_copy(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
+        let old = inspect_checkpoint(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
         let old = old.map_err(Failure::Local)?;
         let old = old.ok_or_else(|| Failure::not_found(format!("there is no room {name} in {}", folder.name)))?;
         // The file name is part of the import's idempotency keys, so it must identify the backup and the room.
@@ -66,11 +66,11 @@ pub(super) async fn restore(
         if authors.renamed().next().is_some() || !attachments.is_empty() {
             write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         }
-        target.make(&old.room).await?;
-        let left_out = target.add(&old.members).await?;
+        target.create_room(&old.room).await?;
+        let left_out = target.add_members(&old.members).await?;
         // The import prints its summary last. Finish the room even if printing fails.
         let printed = match import::jsonl(client, &lines, target.name, output).await {
-            printed @ (Ok(()) | Err(Failure::Closed | Failure::Unprinted(_))) => printed,
+            printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };
         target.finish(&old.room).await?;
@@ -91,13 +91,17 @@ pub(super) async fn restore(
         ("these files were lost before the backup was taken".to_owned(), lost),
     ] {
         if !names.is_empty() {
-            let _ = writeln!(std::io::stderr(), "quorate: {what}: {}", visible(&some_of(&names)));
+            let _ = writeln!(
+                std::io::stderr(),
+                "quorate: {what}: {}",
+                escape_text(&abbreviated_list(&names))
+            );
         }
     }
     printed
 }
 
-fn some_of(names: &[String]) -> String {
+fn abbreviated_list(names: &[String]) -> String {
     let shown = names[..names.len().min(NAMES_SHOWN_MAX)].join(", ");
     match names.len().saturating_sub(NAMES_SHOWN_MAX) {
         0 => shown,
@@ -131,8 +135,8 @@ async fn write_lines(
     let mut lines = BufWriter::new(file);
     let mut next = Some(Seq(0));
     while let Some(last) = next {
-        let wrote = look_at_copy(state, |view, _| {
-            write_some(view, name, last, &mut lines, authors, attachments)
+        let wrote = inspect_checkpoint(state, |view, _| {
+            write_pages(view, name, last, &mut lines, authors, attachments)
         })
         .map_err(Failure::local)?;
         next = wrote.map_err(Failure::Local)?;
@@ -146,7 +150,7 @@ async fn write_lines(
 struct Target<'a> {
     client: &'a Client,
     name: &'a str,
-    /// The value of the `MARK` attribute: the backup's name and the room's original name.
+    /// The value of the `RESTORING_ATTRIBUTE` attribute: the backup's name and the room's original name.
     mark: String,
 }
 
@@ -159,7 +163,10 @@ impl Target<'_> {
             Err(error) if error.code() == Some("not_found") => return Ok(None),
             Err(error) => return Err(error.into()),
         };
-        let mark = room.attributes.as_ref().and_then(|attributes| attributes.get(MARK));
+        let mark = room
+            .attributes
+            .as_ref()
+            .and_then(|attributes| attributes.get(RESTORING_ATTRIBUTE));
         if mark.and_then(Value::as_str) == Some(self.mark.as_str()) {
             return Ok(room.created_at.parse().ok());
         }
@@ -169,7 +176,7 @@ impl Target<'_> {
         )))
     }
 
-    async fn make(&self, old: &Room) -> Result<(), Failure> {
+    async fn create_room(&self, old: &Room) -> Result<(), Failure> {
         let new = NewRoom {
             room: self.name.to_owned(),
             // A direct room becomes a group. Two users can have only one direct room, and it may already exist.
@@ -180,7 +187,7 @@ impl Target<'_> {
             title: old.title.clone(),
             members: Vec::new(),
             attributes: Some(Attributes::from_iter([(
-                MARK.to_owned(),
+                RESTORING_ATTRIBUTE.to_owned(),
                 Value::from(self.mark.clone()),
             )])),
         };
@@ -202,7 +209,7 @@ impl Target<'_> {
     }
 
     /// Adds the members whose accounts still exist. Returns the names of the others.
-    async fn add(&self, members: &[OldMember]) -> Result<Vec<String>, Failure> {
+    async fn add_members(&self, members: &[OldMember]) -> Result<Vec<String>, Failure> {
         let mut left_out = Vec::new();
         for members in members.chunks(USERS_AT_ONCE) {
             let ids: Vec<u64> = members.iter().map(|member| member.id).collect();
@@ -228,11 +235,11 @@ impl Target<'_> {
         Ok(left_out)
     }
 
-    /// Restores the room's original attributes, and removes the `MARK` attribute.
+    /// Restores the room's original attributes, and removes the `RESTORING_ATTRIBUTE` attribute.
     async fn finish(&self, old: &Room) -> Result<(), Failure> {
         let attributes = old.attributes.as_deref().map(serde_json::from_str::<Attributes>);
         let mut attributes = attributes.transpose().map_err(Failure::local)?.unwrap_or_default();
-        attributes.insert(MARK.to_owned(), Value::Null);
+        attributes.insert(RESTORING_ATTRIBUTE.to_owned(), Value::Null);
         let patch = json!({ "attributes": attributes });
         self.client.update_room(self.name, &patch).await?;
         Ok(())

@@ -5,21 +5,21 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::time::Instant;
 
-use super::create::Maker;
+use super::create::BackupCreator;
 use super::folder::newest_taken_at;
 use super::place::is_outage;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
 /// The bounds of the delay before a failed backup is retried. The retry does not wait for the next scheduled time.
-const AGAIN_MIN: Duration = Duration::from_secs(5);
-const AGAIN_MAX: Duration = Duration::from_secs(300);
+const RETRY_DELAY_MIN: Duration = Duration::from_secs(5);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(300);
 
 /// Makes backups at the interval `every`. Prints each backup on standard output, and each failure on standard error.
 /// Returns only after an error that a retry cannot fix.
-pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Result<(), Failure> {
+pub(super) async fn run(maker: &BackupCreator, every: Duration, output: &Output) -> Result<(), Failure> {
     // Schedule from the newest existing backup, so that restarting the service does not cause an extra one.
-    let newest = match newest_taken_at(&maker.place).await {
+    let newest = match newest_taken_at(&maker.destination).await {
         Err(failure) if is_outage(&failure) => {
             let _ = failure.report(output);
             None
@@ -30,7 +30,7 @@ pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Resu
     loop {
         tokio::time::sleep_until(due).await;
         due = Instant::now() + every;
-        match maker.make(output).await {
+        match maker.create(output).await {
             // Keep making backups even if the output cannot be written.
             Ok(made) => {
                 if let Err(failure) = made.report(output) {
@@ -40,14 +40,14 @@ pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Resu
             Err(failure @ Failure::Usage(_)) => return Err(failure),
             Err(failure) => {
                 let _ = failure.report(output);
-                due = Instant::now() + again_after(every);
+                due = Instant::now() + retry_delay(every);
             }
         }
     }
 }
 
-fn again_after(every: Duration) -> Duration {
-    (every / 10).clamp(AGAIN_MIN, AGAIN_MAX).min(every)
+fn retry_delay(every: Duration) -> Duration {
+    (every / 10).clamp(RETRY_DELAY_MIN, RETRY_DELAY_MAX).min(every)
 }
 
 fn until_due(newest: Option<Timestamp>, now: Timestamp, every: Duration) -> Duration {
@@ -72,7 +72,7 @@ mod tests {
         assert_eq!(due(Some("2026-01-01T11:40:00Z")), 2400);
         assert_eq!(due(Some("2026-01-01T10:40:00Z")), 0);
         assert_eq!(due(Some("2027-01-01T10:40:00Z")), 0, "dated by a wrong clock");
-        assert_eq!(again_after(hour), AGAIN_MAX);
-        assert_eq!(again_after(Duration::from_secs(1)), Duration::from_secs(1));
+        assert_eq!(retry_delay(hour), RETRY_DELAY_MAX);
+        assert_eq!(retry_delay(Duration::from_secs(1)), Duration::from_secs(1));
     }
 }

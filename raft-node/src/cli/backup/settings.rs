@@ -19,7 +19,7 @@ use super::transport::Connector;
 use crate::cli::exit::Failure;
 
 /// How long a request may make no progress before it fails, unless `AWS_TIMEOUT` is set.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct Settings {
     pub(super) store: AmazonS3,
@@ -35,7 +35,7 @@ impl Settings {
     pub(super) fn read(bucket: &str, variables: impl Iterator<Item = (OsString, OsString)>) -> Result<Self, Failure> {
         let variables = variables.filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
         let variables: BTreeMap<_, _> = variables.filter(|(name, _)| name.starts_with("AWS_")).collect();
-        let (mut silence_max, mut attempts, mut authorities) = (SILENCE_MAX, ATTEMPTS, None);
+        let (mut silence_max, mut attempts, mut authorities) = (STALL_TIMEOUT, ATTEMPTS, None);
         let mut values = Vec::new();
         for (name, value) in &variables {
             let wrong = |why: &str| Failure::Usage(format!("{name}: {why}"));

@@ -15,27 +15,27 @@ use object_store::{ClientConfigKey, ClientOptions};
 use reqwest::Certificate;
 use tokio::sync::{Notify, watch};
 
-use super::answer::{self, Asked};
+use super::answer::{self, RequestKind};
 
 /// The chunk size of uploads. Each chunk that the connection accepts counts as progress.
 const STEP_BYTES: usize = 16 << 10;
 /// The maximum size of a response. It is enough for the manifest of a 10 TiB backup.
-const ANSWER_BYTES_MAX: usize = 256 << 20;
+const RESPONSE_BYTES_MAX: usize = 256 << 20;
 /// Each time-out doubles the stall limit, up to this multiple of its initial value. Network buffers may accept most of
 /// a piece at once, and the client cannot see any progress while they drain.
 const GROWTH_MAX: u32 = 16;
 
 /// How long a request may make no progress. All clones share the current limit.
 #[derive(Debug, Clone)]
-struct SilenceLimit {
+struct StallTimeout {
     first: Duration,
-    now: watch::Sender<Duration>,
+    current: watch::Sender<Duration>,
 }
 
-impl SilenceLimit {
+impl StallTimeout {
     fn new(first: Duration) -> Self {
         let now = watch::Sender::new(first);
-        Self { first, now }
+        Self { first, current: now }
     }
 
     /// Runs `work`. Fails with a time-out, and doubles the limit, if `progress` is not notified within the limit.
@@ -44,14 +44,14 @@ impl SilenceLimit {
         progress: &Notify,
         work: impl Future<Output = Result<T, HttpError>>,
     ) -> Result<T, HttpError> {
-        let limit = *self.now.borrow();
+        let limit = *self.current.borrow();
         let silence = async { while tokio::time::timeout(limit, progress.notified()).await.is_ok() {} };
         tokio::select! {
             biased;
             done = work => done,
             () = silence => {
                 let longer = limit.saturating_mul(2).min(self.first.saturating_mul(GROWTH_MAX));
-                self.now.send_modify(|now| *now = longer.max(*now));
+                self.current.send_modify(|now| *now = longer.max(*now));
                 let why = format!("the transfer made no progress for {limit:?}");
                 Err(HttpError::new_boxed(HttpErrorKind::Timeout, why.into()))
             }
@@ -61,14 +61,14 @@ impl SilenceLimit {
 
 #[derive(Debug, Clone)]
 pub(super) struct Connector {
-    limit: SilenceLimit,
+    limit: StallTimeout,
     /// The certificate authorities to trust instead of the system's.
     authorities: Option<Vec<Certificate>>,
 }
 
 impl Connector {
     pub(super) fn new(silence_max: Duration, authorities: Option<Vec<Certificate>>) -> Self {
-        let limit = SilenceLimit::new(silence_max);
+        let limit = StallTimeout::new(silence_max);
         Self { limit, authorities }
     }
 }
@@ -120,14 +120,14 @@ fn client(options: &ClientOptions, bundle: Option<&[Certificate]>) -> anyhow::Re
 #[derive(Debug)]
 struct Transport {
     http: reqwest::Client,
-    limit: SilenceLimit,
+    limit: StallTimeout,
 }
 
 #[async_trait::async_trait]
 impl HttpService for Transport {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (head, body) = request.into_parts();
-        let asked = Asked::by(&head.method, head.uri.query());
+        let asked = RequestKind::of(&head.method, head.uri.query());
         let body = body.collect().await?.to_bytes();
         let progress = Arc::new(Notify::new());
         let body = if body.len() > STEP_BYTES {
@@ -142,18 +142,23 @@ impl HttpService for Transport {
         };
         let request = self.http.request(head.method, head.uri.to_string());
         let exchange = async {
-            let mut response = request.headers(head.headers).body(body).send().await.map_err(broken)?;
+            let mut response = request
+                .headers(head.headers)
+                .body(body)
+                .send()
+                .await
+                .map_err(to_http_error)?;
             let mut bytes = Vec::new();
             progress.notify_one();
-            while let Some(chunk) = response.chunk().await.map_err(broken)? {
+            while let Some(chunk) = response.chunk().await.map_err(to_http_error)? {
                 progress.notify_one();
-                if bytes.len() + chunk.len() > ANSWER_BYTES_MAX {
-                    let why = format!("the response is larger than {ANSWER_BYTES_MAX} bytes");
+                if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
+                    let why = format!("the response is larger than {RESPONSE_BYTES_MAX} bytes");
                     return Err(HttpError::new_boxed(HttpErrorKind::Decode, why.into()));
                 }
                 bytes.extend_from_slice(&chunk);
             }
-            let mut answer = HttpResponse::new(answer::checked(asked, response.status(), bytes)?.into());
+            let mut answer = HttpResponse::new(answer::check_response(asked, response.status(), bytes)?.into());
             *answer.status_mut() = response.status();
             *answer.headers_mut() = std::mem::take(response.headers_mut());
             Ok(answer)
@@ -163,7 +168,7 @@ impl HttpService for Transport {
 }
 
 /// Converts a transport error. The kind of the result determines whether the request is retried.
-fn broken(error: reqwest::Error) -> HttpError {
+fn to_http_error(error: reqwest::Error) -> HttpError {
     if let Some(refusal) = tls_refusal(&error) {
         let hint = match refusal {
             rustls::Error::InvalidCertificate(_) => "set AWS_CA_BUNDLE to a file with the authorities to trust",
@@ -198,7 +203,7 @@ mod tests {
     const MINUTE: Duration = Duration::from_secs(60);
 
     /// Returns whether a transfer with these pauses between its steps finishes without a time-out.
-    async fn passes(limit: &SilenceLimit, pauses_s: &[u64]) -> bool {
+    async fn passes(limit: &StallTimeout, pauses_s: &[u64]) -> bool {
         let progress = Notify::new();
         let work = async {
             for pause in pauses_s {
@@ -211,14 +216,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_silence_ends_a_transfer() {
-        let limit = SilenceLimit::new(MINUTE);
+    async fn only_a_stall_times_a_transfer_out() {
+        let limit = StallTimeout::new(MINUTE);
         assert!(passes(&limit, &[59; 100]).await);
         assert!(!passes(&limit, &[1, 61]).await);
-        assert!(
-            passes(&limit, &[1, 119]).await,
-            "the limit doubles after a time-out"
-        );
+        assert!(passes(&limit, &[1, 119]).await, "the limit doubles after a time-out");
         for _ in 0..10 {
             assert!(!passes(&limit, &[60 * u64::from(GROWTH_MAX) + 1]).await);
         }

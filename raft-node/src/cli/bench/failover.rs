@@ -10,19 +10,19 @@ use quorate_client::Client;
 use serde::Serialize;
 use tokio::process::Command;
 
-use super::flags::{Aim, Rooms, count, parse_rate, seconds};
-use super::progress::{Progress, say};
-use super::setting::{Printed, Setting, client_failure};
+use super::flags::{GeneratorArgs, Rooms, count, parse_rate, seconds};
+use super::progress::{Progress, print_line};
+use super::setting::{RunOutput, Setup, client_failure};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::{Global, parse_time};
 
 /// The environment variable that gives the kill and restart commands the id of the leader at the start of the round.
-const LEADER: &str = "QUORATE_BENCH_LEADER";
+const LEADER_VARIABLE: &str = "QUORATE_BENCH_LEADER";
 /// The time-out for the kill and restart commands.
-const COMMAND_WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum number of requests in flight, used to limit the number of connections.
-const AT_ONCE: usize = 4096;
+const IN_FLIGHT_MAX: usize = 4096;
 
 const EXAMPLES: &str = r#"Examples:
   quorate bench failover --transfer --rounds 20
@@ -70,7 +70,7 @@ pub(crate) struct Failover {
     pub(super) rooms: Rooms,
     #[command(flatten)]
     #[serde(flatten)]
-    pub(super) aim: Aim,
+    pub(super) aim: GeneratorArgs,
 }
 
 impl Failover {
@@ -80,8 +80,8 @@ impl Failover {
         }
         self.rooms
             .check_bytes("so that each message can carry a unique number")?;
-        let setting = Setting::new(&self.aim, AT_ONCE, global).await?;
-        let stage = setting.stage(&self.rooms, 0).await?;
+        let setting = Setup::new(&self.aim, IN_FLIGHT_MAX, global).await?;
+        let stage = setting.create_test_data(&self.rooms, 0).await?;
         let disturber = self.disturber(&setting.client);
         let live = Arc::new(Live::default());
         let failover = quorate::Failover {
@@ -91,30 +91,30 @@ impl Failover {
             per_second: self.rate,
             calm: self.calm,
             recover_within: self.recover_within,
-            answer_within: global.answer_within(),
+            answer_within: global.request_timeout(),
         };
         let report = {
             let _progress = Progress::new(live.clone(), "messages", None);
             let rounds = self.rounds;
             let told = |round: &Round, number: usize| {
-                say(&format!(
+                print_line(&format!(
                     "round {number} of {rounds}: node {} led, then node {}; gap {:.1} ms",
                     round.leader_before, round.leader_after, round.gap_ms
                 ));
             };
             failover.run(&disturber, live, told).await.map_err(client_failure)?
         };
-        let printed = Printed {
+        let printed = RunOutput {
             workload: "failover",
             settings: setting.settings(&self),
             report: &report,
-            left: setting.leave(&stage, self.rooms.cleanup).await?,
+            left: setting.finish_test_data(&stage, self.rooms.cleanup).await?,
         };
         let header = ["round", "led", "leads", "gap ms", "gap of return ms", "terms"];
         printed.print(&header, rows(&report), &remarks(&report), output)?;
         match report.lost {
             0 => Ok(()),
-            lost => Err(Failure::No(
+            lost => Err(Failure::Detected(
                 500,
                 "not_as_acknowledged",
                 format!("{lost} acknowledged messages are lost: see above"),
@@ -122,38 +122,38 @@ impl Failover {
         }
     }
 
-    fn disturber(&self, client: &Client) -> How {
+    fn disturber(&self, client: &Client) -> FailoverMethod {
         match &self.kill_command {
-            Some(kill) => How::Commands {
+            Some(kill) => FailoverMethod::Commands {
                 kill: kill.clone(),
                 restart: self.restart_command.clone(),
             },
-            None => How::Transfer(client.clone()),
+            None => FailoverMethod::Transfer(client.clone()),
         }
     }
 }
 
 /// The way in which each round removes the leader.
-enum How {
+enum FailoverMethod {
     Transfer(Client),
     Commands { kill: String, restart: Option<String> },
 }
 
-impl Disturber for How {
+impl Disturber for FailoverMethod {
     async fn disturb(&self, leader: u64) -> Anyhow<()> {
         match self {
-            How::Transfer(client) => {
+            FailoverMethod::Transfer(client) => {
                 let now = client.transfer(None).await.context("the leadership transfer failed")?;
                 ensure!(now != leader, "node {leader} is still the leader");
                 Ok(())
             }
-            How::Commands { kill, .. } => shell(kill, leader).await,
+            FailoverMethod::Commands { kill, .. } => shell(kill, leader).await,
         }
     }
 
     async fn mend(&self, leader: u64) -> Anyhow<()> {
         match self {
-            How::Commands {
+            FailoverMethod::Commands {
                 restart: Some(restart), ..
             } => shell(restart, leader).await,
             _ => Ok(()),
@@ -167,13 +167,13 @@ async fn shell(command: &str, leader: u64) -> Anyhow<()> {
     let began = Instant::now();
     let mut child = Command::new("sh")
         .args(["-c", command])
-        .env(LEADER, leader.to_string())
+        .env(LEADER_VARIABLE, leader.to_string())
         .stdin(std::process::Stdio::null())
         .stdout(std::io::stderr())
         .kill_on_drop(true)
         .spawn()
         .context("failed to start sh")?;
-    let status = tokio::time::timeout(COMMAND_WITHIN, child.wait()).await;
+    let status = tokio::time::timeout(COMMAND_TIMEOUT, child.wait()).await;
     let status = status.with_context(|| format!("`{command}` timed out after {:?}", began.elapsed()))??;
     ensure!(status.success(), "`{command}` failed with {status}");
     Ok(())

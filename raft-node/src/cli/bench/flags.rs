@@ -17,9 +17,9 @@ const MESSAGE_BYTES_MAX: u64 = 64 << 10;
 const NUMBER_BYTES: u64 = 16;
 const THREADS_MAX: u64 = 256;
 /// The maximum number of requests in flight with `--rate`, unless `--clients` is given.
-const OPEN_CLIENTS: usize = 1024;
+const OPEN_LOOP_IN_FLIGHT_MAX: usize = 1024;
 /// The request time-out, unless `--timeout` is given. It is longer than a node's own time-out.
-pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The flags of all workloads that put load on rooms.
 #[derive(Debug, Clone, clap::Args, Serialize)]
@@ -32,12 +32,12 @@ pub(crate) struct Common {
     pub(super) rooms: Rooms,
     #[command(flatten)]
     #[serde(flatten)]
-    pub(super) aim: Aim,
+    pub(super) aim: GeneratorArgs,
 }
 
 #[derive(Debug, Clone, clap::Args, Serialize)]
 #[command(next_help_heading = "Load generator")]
-pub(crate) struct Aim {
+pub(crate) struct GeneratorArgs {
     /// Which nodes get the requests: all nodes in --endpoints in turn, only the leader, or only the followers
     #[arg(long, value_enum, default_value_t = Nodes::All)]
     pub(super) nodes: Nodes,
@@ -150,7 +150,7 @@ pub(crate) struct Time {
     #[serde(serialize_with = "seconds")]
     pub(super) duration: Duration,
     /// How long to run the load before measuring starts
-    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_time_or_none)]
+    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_time_or_zero)]
     #[serde(serialize_with = "seconds")]
     pub(super) warm_up: Duration,
 }
@@ -162,7 +162,7 @@ impl Load {
         let load = match self.rate.or(rate) {
             Some(per_second) => Loop::Open {
                 per_second,
-                in_flight: clients.unwrap_or(OPEN_CLIENTS),
+                in_flight: clients.unwrap_or(OPEN_LOOP_IN_FLIGHT_MAX),
             },
             None => Loop::Closed {
                 clients: clients.unwrap_or(64),
@@ -195,7 +195,7 @@ pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
 }
 
 /// Parses a duration like `parse_time`, but also accepts zero.
-pub(super) fn parse_time_or_none(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_time_or_zero(text: &str) -> Result<Duration, String> {
     match text {
         "0" | "0s" | "0ms" => Ok(Duration::ZERO),
         text => parse_time(text),

@@ -7,9 +7,9 @@ use quorate_bench::plan::CLIENTS_MAX;
 use quorate_bench::{Load, Plan, quorate, run};
 use serde::Serialize;
 
-use super::flags::{Aim, Time, count, parse_time_or_none, seconds};
-use super::setting::{Printed, Setting, conclude};
-use super::workload::shown;
+use super::flags::{GeneratorArgs, Time, count, parse_time_or_zero, seconds};
+use super::setting::{RunOutput, Setup, print_and_check};
+use super::workload::with_progress;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::{Global, parse_time};
@@ -36,7 +36,7 @@ pub(crate) struct Locks {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count(LOCKS_MAX))]
     locks: u64,
     /// How long each owner holds a lock, at most 4s
-    #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_time_or_none)]
+    #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_time_or_zero)]
     #[serde(serialize_with = "seconds")]
     hold: Duration,
     /// The longest time that an owner waits for a lock
@@ -48,7 +48,7 @@ pub(crate) struct Locks {
     time: Time,
     #[command(flatten)]
     #[serde(flatten)]
-    pub(super) aim: Aim,
+    pub(super) aim: GeneratorArgs,
 }
 
 impl Locks {
@@ -59,22 +59,22 @@ impl Locks {
             warm_up: self.time.warm_up,
             duration: self.time.duration,
             // Waiting for a lock and holding it are expected, so they are added to the request time-out.
-            answer_within: global.answer_within() + self.wait + self.hold,
+            answer_within: global.request_timeout() + self.wait + self.hold,
             sample: 0,
         };
         plan.check().map_err(|error| Failure::Usage(error.to_string()))?;
-        let setting = Setting::new(&self.aim, owners, global).await?;
-        let stage = setting.nothing();
+        let setting = Setup::new(&self.aim, owners, global).await?;
+        let stage = setting.no_test_data();
         let http = setting.http.clone();
         let locks = quorate::Locks::new(http, &stage, self.locks as usize, owners, self.hold, self.wait);
         let locks = locks.map_err(|error| Failure::Usage(error.to_string()))?;
-        let report = shown(plan, "locks", async |live| run(Arc::new(locks), plan, live).await).await;
-        let printed = Printed {
+        let report = with_progress(plan, "locks", async |live| run(Arc::new(locks), plan, live).await).await;
+        let printed = RunOutput {
             workload: "locks",
             settings: setting.settings(&self),
             report: &report,
             left: None,
         };
-        conclude(&printed, &report, "locks", Vec::new(), output)
+        print_and_check(&printed, &report, "locks", Vec::new(), output)
     }
 }

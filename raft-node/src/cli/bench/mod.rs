@@ -13,8 +13,8 @@ mod workload;
 
 use clap::Subcommand;
 
-use self::flags::{Aim, Rooms};
-use self::workload::perform;
+use self::flags::{GeneratorArgs, Rooms};
+use self::workload::run_workload;
 use super::Global;
 use super::exit::Failure;
 use super::output::Output;
@@ -69,7 +69,7 @@ impl Bench {
         }
         let (aim, rooms) = self.shared_flags();
         if let Some(rooms) = rooms {
-            rooms.check(global.acts_as_one())?;
+            rooms.check(global.has_fixed_user())?;
         }
         // Every connection needs a file descriptor. If the limit cannot be raised, failed connections are counted as
         // errors of the run.
@@ -81,12 +81,12 @@ impl Bench {
             .map_err(Failure::local)?;
         runtime.block_on(async {
             match self {
-                Bench::Send(send) => perform(send, &global, output).await,
-                Bench::Batch(batch) => perform(batch, &global, output).await,
-                Bench::History(history) => perform(history, &global, output).await,
-                Bench::Read(read) => perform(read, &global, output).await,
-                Bench::Mixed(mixed) => perform(mixed, &global, output).await,
-                Bench::Streams(streams) => perform(streams, &global, output).await,
+                Bench::Send(send) => run_workload(send, &global, output).await,
+                Bench::Batch(batch) => run_workload(batch, &global, output).await,
+                Bench::History(history) => run_workload(history, &global, output).await,
+                Bench::Read(read) => run_workload(read, &global, output).await,
+                Bench::Mixed(mixed) => run_workload(mixed, &global, output).await,
+                Bench::Streams(streams) => run_workload(streams, &global, output).await,
                 Bench::Locks(locks) => locks.run(&global, output).await,
                 Bench::Failover(failover) => failover.run(&global, output).await,
             }
@@ -94,7 +94,7 @@ impl Bench {
     }
 
     /// Returns the flags that are needed before any workload starts.
-    fn shared_flags(&self) -> (&Aim, Option<&Rooms>) {
+    fn shared_flags(&self) -> (&GeneratorArgs, Option<&Rooms>) {
         match self {
             Bench::Send(sends::Send { common, .. })
             | Bench::Batch(sends::Batch { common, .. })
@@ -111,13 +111,13 @@ impl Bench {
 impl Global {
     /// Returns whether `--token` or `--as` fixes the user for all requests. The benchmark then cannot act as users that
     /// it creates.
-    fn acts_as_one(&self) -> bool {
+    fn has_fixed_user(&self) -> bool {
         self.token.is_some() || self.acting.is_some()
     }
 
     /// Returns the request time-out.
-    fn answer_within(&self) -> std::time::Duration {
-        self.timeout.unwrap_or(flags::ANSWER_WITHIN)
+    fn request_timeout(&self) -> std::time::Duration {
+        self.timeout.unwrap_or(flags::REQUEST_TIMEOUT)
     }
 }
 

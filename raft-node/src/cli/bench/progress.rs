@@ -9,12 +9,12 @@ use quorate_bench::Live;
 use tokio::task::JoinHandle;
 
 /// The interval between updates of the progress bar.
-const LOOK_PAUSE: Duration = Duration::from_secs(1);
+const BAR_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between progress lines if standard error is not a terminal.
-const LINE_PAUSE: Duration = Duration::from_secs(3);
+const LINE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Prints a line to standard error.
-pub(super) fn say(what: &str) {
+pub(super) fn print_line(what: &str) {
     let _ = writeln!(std::io::stderr(), "{what}");
 }
 
@@ -53,7 +53,7 @@ impl Drop for Progress {
 
 async fn show(live: Arc<Live>, units: &'static str, bar: Option<ProgressBar>) {
     let mut last = (live.units(), Instant::now());
-    let pause = if bar.is_some() { LOOK_PAUSE } else { LINE_PAUSE };
+    let pause = if bar.is_some() { BAR_INTERVAL } else { LINE_INTERVAL };
     loop {
         tokio::time::sleep(pause).await;
         let (now, done, errors) = (Instant::now(), live.units(), live.errors());
@@ -63,9 +63,9 @@ async fn show(live: Arc<Live>, units: &'static str, bar: Option<ProgressBar>) {
         match &bar {
             Some(bar) => {
                 bar.set_message(line);
-                bar.inc(LOOK_PAUSE.as_secs());
+                bar.inc(BAR_INTERVAL.as_secs());
             }
-            None => say(&line),
+            None => print_line(&line),
         }
     }
 }

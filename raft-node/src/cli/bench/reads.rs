@@ -2,11 +2,11 @@
 
 use clap::ValueEnum;
 use quorate_bench::Report;
-use quorate_bench::quorate::{PagePlace, Pages, Reads};
+use quorate_bench::quorate::{PageStart, Pages, Reads};
 use serde::Serialize;
 
 use super::flags::Common;
-use super::workload::{Scene, Workload};
+use super::workload::{RunContext, Workload};
 use crate::cli::exit::Failure;
 
 /// The maximum number of messages written to each room before the load starts.
@@ -19,7 +19,7 @@ const HISTORY_EXAMPLES: &str = "Examples:
 
 /// The flags of the read workloads: how many messages exist, and the read level.
 #[derive(Debug, Clone, clap::Args, Serialize)]
-pub(crate) struct Held {
+pub(crate) struct ReadArgs {
     /// The number of messages to write to each room before the load starts
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=MESSAGES_MAX))]
     pub(super) messages: u64,
@@ -64,7 +64,7 @@ pub(crate) struct History {
     page: Page,
     #[command(flatten)]
     #[serde(flatten)]
-    held: Held,
+    held: ReadArgs,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) common: Common,
@@ -83,14 +83,14 @@ impl Workload for History {
         self.held.messages
     }
 
-    async fn work(&self, scene: Scene) -> Result<Report, Failure> {
+    async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
         let place = match self.page {
-            Page::Any => PagePlace::Any,
-            Page::Newest => PagePlace::Newest,
+            Page::Any => PageStart::Any,
+            Page::Newest => PageStart::Newest,
         };
         let (http, stage) = (scene.http.clone(), scene.stage.clone());
         scene
-            .drive(Pages::new(http, stage, self.held.level.into(), place, self.limit))
+            .run(Pages::new(http, stage, self.held.level.into(), place, self.limit))
             .await
     }
 }
@@ -104,7 +104,7 @@ const READ_EXAMPLES: &str = "Examples:
 pub(crate) struct Read {
     #[command(flatten)]
     #[serde(flatten)]
-    held: Held,
+    held: ReadArgs,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) common: Common,
@@ -123,8 +123,8 @@ impl Workload for Read {
         self.held.messages
     }
 
-    async fn work(&self, scene: Scene) -> Result<Report, Failure> {
+    async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
         let (http, stage) = (scene.http.clone(), scene.stage.clone());
-        scene.drive(Reads::new(http, stage, self.held.level.into())).await
+        scene.run(Reads::new(http, stage, self.held.level.into())).await
     }
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use clap::ValueEnum;
 use quorate_bench::Report;
-use quorate_bench::quorate::{Batches, Door, Sends, Sockets};
+use quorate_bench::quorate::{Batches, Sends, Sockets, Transport};
 use serde::Serialize;
 
 use super::flags::{Common, Http, count};
-use super::workload::{Scene, Workload};
+use super::workload::{RunContext, Workload};
 use crate::cli::exit::Failure;
 
 /// The number of clients that share one WebSocket, unless `--connections` is given.
@@ -16,40 +16,38 @@ const SOCKET_CLIENTS: u64 = 16;
 
 /// The flags that choose how messages are sent.
 #[derive(Debug, Clone, clap::Args, Serialize)]
-struct Sending {
+struct SendArgs {
     /// Send an idempotency key with each request, as the client library does
     #[arg(long)]
     keyed: bool,
     /// The transport. http: one HTTP request per send; ws: the clients share WebSockets, one per 16 clients unless
     /// --connections sets their number
-    #[arg(long, value_enum, default_value_t = Over::Http)]
-    over: Over,
+    #[arg(long, value_enum, default_value_t = TransportArg::Http)]
+    over: TransportArg,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
-enum Over {
+enum TransportArg {
     Http,
     Ws,
 }
 
-impl Sending {
+impl SendArgs {
     fn check(&self, common: &Common) -> Result<(), Failure> {
-        match self.over == Over::Ws && common.aim.http == Http::Two {
-            true => Err(Failure::Usage(
-                "--over ws needs HTTP/1.1: omit --http".into(),
-            )),
+        match self.over == TransportArg::Ws && common.aim.http == Http::Two {
+            true => Err(Failure::Usage("--over ws needs HTTP/1.1: omit --http".into())),
             false => Ok(()),
         }
     }
 
-    fn door(&self, common: &Common, scene: &Scene) -> Door {
+    fn transport(&self, common: &Common, scene: &RunContext) -> Transport {
         match self.over {
-            Over::Http => Door::Http(scene.http.clone()),
-            Over::Ws => {
+            TransportArg::Http => Transport::Http(scene.http.clone()),
+            TransportArg::Ws => {
                 let clients = scene.plan.load.clients() as u64;
                 let sockets = common.aim.connections.unwrap_or(clients.div_ceil(SOCKET_CLIENTS));
-                Door::Sockets(Arc::new(Sockets::new(&scene.http, &scene.stage, sockets as usize)))
+                Transport::Sockets(Arc::new(Sockets::new(&scene.http, &scene.stage, sockets as usize)))
             }
         }
     }
@@ -66,7 +64,7 @@ const SEND_EXAMPLES: &str = "Examples:
 pub(crate) struct Send {
     #[command(flatten)]
     #[serde(flatten)]
-    sending: Sending,
+    sending: SendArgs,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) common: Common,
@@ -85,10 +83,10 @@ impl Workload for Send {
         self.sending.check(&self.common)
     }
 
-    async fn work(&self, scene: Scene) -> Result<Report, Failure> {
-        let door = self.sending.door(&self.common, &scene);
+    async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
+        let door = self.sending.transport(&self.common, &scene);
         let sends = Sends::new(door, scene.stage.clone(), self.sending.keyed);
-        scene.drive(sends).await
+        scene.run(sends).await
     }
 }
 
@@ -105,7 +103,7 @@ pub(crate) struct Batch {
     size: u64,
     #[command(flatten)]
     #[serde(flatten)]
-    sending: Sending,
+    sending: SendArgs,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) common: Common,
@@ -124,9 +122,9 @@ impl Workload for Batch {
         self.sending.check(&self.common)
     }
 
-    async fn work(&self, scene: Scene) -> Result<Report, Failure> {
-        let door = self.sending.door(&self.common, &scene);
+    async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
+        let door = self.sending.transport(&self.common, &scene);
         let batches = Batches::new(door, scene.stage.clone(), self.sending.keyed, self.size);
-        scene.drive(batches).await
+        scene.run(batches).await
     }
 }

@@ -4,24 +4,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_bench::Report;
-use quorate_bench::quorate::{Http, Protocol, Stage, Wanted, Wiring};
+use quorate_bench::quorate::{Fixture, FixtureSpec, Http, HttpOptions, Protocol};
 use quorate_bench::report::HEADER;
 use quorate_client::Client;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::flags::{Aim, Nodes, Rooms};
+use super::flags::{GeneratorArgs, Nodes, Rooms};
 use super::progress;
 use crate::cli::Global;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
 /// The time-out for setup requests before the load, and for reading back after it.
-const STAGE_DEADLINE: Duration = Duration::from_secs(60);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
 /// The number of users to create, unless `--members` is given.
 const MEMBERS: usize = 8;
 
-pub(super) struct Setting {
+pub(super) struct Setup {
     pub(super) client: Client,
     pub(super) http: Arc<Http>,
     prefix: String,
@@ -29,14 +29,14 @@ pub(super) struct Setting {
     nodes: Vec<String>,
 }
 
-impl Setting {
+impl Setup {
     /// Connects to the cluster and selects the target nodes. `at_once` is the maximum number of requests in flight.
-    pub(super) async fn new(aim: &Aim, at_once: usize, global: &Global) -> Result<Self, Failure> {
+    pub(super) async fn new(aim: &GeneratorArgs, at_once: usize, global: &Global) -> Result<Self, Failure> {
         let stage_time = Global {
             timeout: None,
             ..global.clone()
         };
-        let client = stage_time.client(STAGE_DEADLINE)?;
+        let client = stage_time.client(SETUP_TIMEOUT)?;
         let given = client.endpoints();
         let cluster = client.cluster().await?;
         let url_of = |leads: bool| {
@@ -56,7 +56,7 @@ impl Setting {
         }
         let protocol = aim.http.into();
         let connections = aim.connections.map(|connections| connections as usize);
-        let wiring = Wiring {
+        let wiring = HttpOptions {
             nodes: nodes.clone(),
             token: global.token.clone(),
             user: global.acting.clone(),
@@ -72,39 +72,39 @@ impl Setting {
             http: Arc::new(http),
             client,
             prefix: aim.prefix.clone(),
-            one_user: global.acts_as_one(),
+            one_user: global.has_fixed_user(),
             nodes,
         })
     }
 
     /// Creates the users and the rooms, and writes `messages` messages to each room.
-    pub(super) async fn stage(&self, rooms: &Rooms, messages: u64) -> Result<Arc<Stage>, Failure> {
+    pub(super) async fn create_test_data(&self, rooms: &Rooms, messages: u64) -> Result<Arc<Fixture>, Failure> {
         let members = match self.one_user {
             true => 0,
             false => rooms.members.map_or(MEMBERS, |members| members as usize),
         };
-        let wanted = Wanted {
+        let wanted = FixtureSpec {
             prefix: self.prefix.clone(),
             rooms: rooms.rooms as usize,
             members,
             messages,
             text_bytes: rooms.message_bytes as usize,
         };
-        let stage = Stage::build(&self.client, wanted, progress::say).await;
+        let stage = Fixture::build(&self.client, wanted, progress::print_line).await;
         Ok(Arc::new(stage.map_err(client_failure)?))
     }
 
     /// Returns an empty stage, for a workload that needs no rooms.
-    pub(super) fn nothing(&self) -> Stage {
-        Stage::empty(&self.client, &self.prefix)
+    pub(super) fn no_test_data(&self) -> Fixture {
+        Fixture::empty(&self.client, &self.prefix)
     }
 
     /// Deletes the test data if `cleanup` is set. Otherwise returns a description of the data that remains.
-    pub(super) async fn leave(&self, stage: &Stage, cleanup: bool) -> Result<Option<String>, Failure> {
+    pub(super) async fn finish_test_data(&self, stage: &Fixture, cleanup: bool) -> Result<Option<String>, Failure> {
         if !cleanup {
             return Ok(Some(stage.left()));
         }
-        progress::say("deleting rooms and users");
+        progress::print_line("deleting rooms and users");
         stage.clean_up().await.map_err(client_failure)?;
         Ok(None)
     }
@@ -124,7 +124,7 @@ async fn warn_of_quick_builds(http: &Http) {
     let nodes = nodes.iter().map(|node| node.origin().ascii_serialization());
     let quick: Vec<String> = this.into_iter().chain(nodes).collect();
     if !quick.is_empty() {
-        progress::say(&format!(
+        progress::print_line(&format!(
             "warning: a quick build is several times slower than the optimised one of `make install`; quick builds here: {}",
             quick.join(", ")
         ));
@@ -141,7 +141,7 @@ pub(super) fn client_failure(error: anyhow::Error) -> Failure {
 
 /// The output of a run: the workload's name, its settings and its results.
 #[derive(Serialize)]
-pub(super) struct Printed<'a, R> {
+pub(super) struct RunOutput<'a, R> {
     pub(super) workload: &'a str,
     pub(super) settings: Value,
     #[serde(flatten)]
@@ -151,7 +151,7 @@ pub(super) struct Printed<'a, R> {
     pub(super) left: Option<String>,
 }
 
-impl<R: Serialize> Printed<'_, R> {
+impl<R: Serialize> RunOutput<'_, R> {
     /// Prints a table with remarks below it, or JSON.
     pub(super) fn print(
         &self,
@@ -175,8 +175,8 @@ impl<R: Serialize> Printed<'_, R> {
 }
 
 /// Prints the results of a run. Fails if a response was wrong, no operation succeeded, or the read-back was incomplete.
-pub(super) fn conclude<R: Serialize>(
-    printed: &Printed<'_, R>,
+pub(super) fn print_and_check<R: Serialize>(
+    printed: &RunOutput<'_, R>,
     report: &Report,
     units: &str,
     more: Vec<String>,
@@ -186,7 +186,7 @@ pub(super) fn conclude<R: Serialize>(
     remarks.extend(more);
     printed.print(&HEADER, report.rows(), &remarks, output)?;
     if report.read_back.lies > 0 {
-        return Err(Failure::No(
+        return Err(Failure::Detected(
             500,
             "not_as_acknowledged",
             format!("{} responses failed verification: see above", report.read_back.lies),

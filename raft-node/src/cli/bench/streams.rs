@@ -4,16 +4,16 @@ use quorate_bench::quorate::{self, Deliveries, StreamReport};
 use serde::Serialize;
 
 use super::flags::Common;
-use super::reads::Held;
+use super::reads::ReadArgs;
 use super::setting::client_failure;
-use super::workload::{Scene, Workload};
+use super::workload::{RunContext, Workload};
 use crate::cli::exit::Failure;
 
 /// The sends per second if neither `--rate` nor `--clients` is given. It is low because each message is delivered to
 /// many subscribers.
 const STREAMS_RATE: f64 = 100.0;
 /// The reason that the error gives when `--message-bytes` is too small.
-const TOLD_BY: &str = "so that each message can carry its send time";
+const MIN_BYTES_REASON: &str = "so that each message can carry its send time";
 
 const STREAMS_EXAMPLES: &str = "Examples:
   quorate bench streams --subscribers 2000 --rooms 20 --rate 50
@@ -43,14 +43,14 @@ impl Workload for Streams {
     }
 
     fn check(&self) -> Result<(), Failure> {
-        self.common.rooms.check_bytes(TOLD_BY)
+        self.common.rooms.check_bytes(MIN_BYTES_REASON)
     }
 
     fn rate(&self) -> Option<f64> {
         Some(STREAMS_RATE)
     }
 
-    async fn work(&self, scene: Scene) -> Result<StreamReport, Failure> {
+    async fn work(&self, scene: RunContext) -> Result<StreamReport, Failure> {
         let streams = quorate::Streams {
             http: scene.http,
             stage: scene.stage,
@@ -77,7 +77,7 @@ pub(crate) struct Mixed {
     subscribers: u64,
     #[command(flatten)]
     #[serde(flatten)]
-    held: Held,
+    held: ReadArgs,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) common: Common,
@@ -93,14 +93,14 @@ impl Workload for Mixed {
     }
 
     fn check(&self) -> Result<(), Failure> {
-        self.common.rooms.check_bytes(TOLD_BY)
+        self.common.rooms.check_bytes(MIN_BYTES_REASON)
     }
 
     fn messages(&self) -> u64 {
         self.held.messages
     }
 
-    async fn work(&self, scene: Scene) -> Result<StreamReport, Failure> {
+    async fn work(&self, scene: RunContext) -> Result<StreamReport, Failure> {
         let mixed = quorate::Mixed {
             http: scene.http,
             stage: scene.stage,
@@ -116,7 +116,7 @@ fn subscribers() -> clap::builder::RangedU64ValueParser {
 }
 
 /// Formats the delivery statistics as lines of text.
-pub(super) fn delivered(deliveries: &Deliveries) -> Vec<String> {
+pub(super) fn delivery_lines(deliveries: &Deliveries) -> Vec<String> {
     let times = &deliveries.times;
     let mut lines = vec![
         format!(

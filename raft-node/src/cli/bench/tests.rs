@@ -40,7 +40,7 @@ fn a_rate_makes_the_loop_an_open_one() {
 }
 
 #[test]
-fn what_cannot_be_meant_is_refused_before_anything_is_sent() {
+fn invalid_flags_are_rejected() {
     for line in [
         "quorate bench",
         "quorate bench send --clients 0",
@@ -65,7 +65,7 @@ fn what_cannot_be_meant_is_refused_before_anything_is_sent() {
 }
 
 #[test]
-fn the_flags_are_among_what_is_printed() {
+fn the_output_includes_the_flags() {
     let Bench::Read(read) = parse("quorate bench read --level local --http 2 --warm-up 1.5").expect("a line") else {
         panic!("expected the read workload");
     };

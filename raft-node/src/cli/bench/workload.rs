@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use quorate_bench::quorate::{Http, Stage, StreamReport};
+use quorate_bench::quorate::{Fixture, Http, StreamReport};
 use quorate_bench::{Live, Plan, Report, Target, run};
 use serde::Serialize;
 
 use super::flags::Common;
 use super::progress::Progress;
-use super::setting::{Printed, Setting, conclude};
-use super::streams::delivered;
+use super::setting::{RunOutput, Setup, print_and_check};
+use super::streams::delivery_lines;
 use crate::cli::Global;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
@@ -39,7 +39,7 @@ pub(super) trait Workload: Serialize {
         0
     }
 
-    async fn work(&self, scene: Scene) -> Result<Self::Outcome, Failure>;
+    async fn work(&self, scene: RunContext) -> Result<Self::Outcome, Failure>;
 }
 
 /// The results of a workload.
@@ -66,35 +66,35 @@ impl Outcome for StreamReport {
     }
 
     fn remarks(&self) -> Vec<String> {
-        delivered(&self.deliveries)
+        delivery_lines(&self.deliveries)
     }
 }
 
 /// Everything that a workload needs to run.
-pub(super) struct Scene {
+pub(super) struct RunContext {
     pub(super) plan: Plan,
     pub(super) http: Arc<Http>,
-    pub(super) stage: Arc<Stage>,
+    pub(super) stage: Arc<Fixture>,
     pub(super) live: Arc<Live>,
 }
 
-impl Scene {
+impl RunContext {
     /// Runs the load plan against `target`.
-    pub(super) async fn drive(self, target: impl Target) -> Result<Report, Failure> {
+    pub(super) async fn run(self, target: impl Target) -> Result<Report, Failure> {
         Ok(run(Arc::new(target), self.plan, self.live).await)
     }
 }
 
 /// Runs a workload from start to finish: checks its flags, creates the rooms, runs the load, and prints the results.
-pub(super) async fn perform<W: Workload>(workload: W, global: &Global, output: &Output) -> Result<(), Failure> {
+pub(super) async fn run_workload<W: Workload>(workload: W, global: &Global, output: &Output) -> Result<(), Failure> {
     let Common { load, rooms, aim } = workload.common();
     workload.check()?;
     let rate = workload.rate().filter(|_| load.clients.is_none());
-    let plan = load.plan(rate, global.answer_within())?;
-    let setting = Setting::new(aim, plan.load.clients(), global).await?;
-    let stage = setting.stage(rooms, workload.messages()).await?;
+    let plan = load.plan(rate, global.request_timeout())?;
+    let setting = Setup::new(aim, plan.load.clients(), global).await?;
+    let stage = setting.create_test_data(rooms, workload.messages()).await?;
     let work = async |live| {
-        let scene = Scene {
+        let scene = RunContext {
             plan,
             http: setting.http.clone(),
             stage: stage.clone(),
@@ -102,18 +102,18 @@ pub(super) async fn perform<W: Workload>(workload: W, global: &Global, output: &
         };
         workload.work(scene).await
     };
-    let outcome = shown(plan, W::UNITS, work).await?;
-    let printed = Printed {
+    let outcome = with_progress(plan, W::UNITS, work).await?;
+    let printed = RunOutput {
         workload: W::NAME,
         settings: setting.settings(&workload),
         report: &outcome,
-        left: setting.leave(&stage, rooms.cleanup).await?,
+        left: setting.finish_test_data(&stage, rooms.cleanup).await?,
     };
-    conclude(&printed, outcome.report(), W::UNITS, outcome.remarks(), output)
+    print_and_check(&printed, outcome.report(), W::UNITS, outcome.remarks(), output)
 }
 
 /// Runs `work` while showing its progress.
-pub(super) async fn shown<T>(plan: Plan, units: &'static str, work: impl AsyncFnOnce(Arc<Live>) -> T) -> T {
+pub(super) async fn with_progress<T>(plan: Plan, units: &'static str, work: impl AsyncFnOnce(Arc<Live>) -> T) -> T {
     let live = Arc::new(Live::default());
     let _progress = Progress::new(live.clone(), units, Some(plan.warm_up + plan.duration));
     work(live).await

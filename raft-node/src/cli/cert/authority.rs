@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, anyhow, bail, ensure};
-use quorate_api::tls::{certified, facts};
+use quorate_api::tls::{certificate_info, certified_key};
 use quorate_client::secret;
 use quorate_client::tls::{pem, provider};
 use raft_node::peers::tls::host_of;
@@ -30,11 +30,11 @@ const LOCAL_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 /// The validity of an authority in days, chosen to outlast the machines.
 pub(super) const CA_DAYS: u32 = 3650;
 /// The file mode of certificates, which anyone may read.
-pub(super) const PUBLIC: u32 = 0o644;
+pub(super) const CERT_MODE: u32 = 0o644;
 /// The file mode of private keys.
-pub(super) const SECRET: u32 = 0o600;
+pub(super) const KEY_MODE: u32 = 0o600;
 /// How far a certificate's start is backdated. A machine's clock may be off by as much as a day plus a time zone.
-const BEFORE: Duration = Duration::from_secs(48 * 3600);
+const BACKDATE_BY: Duration = Duration::from_secs(48 * 3600);
 
 const END: &str = "-----END CERTIFICATE-----";
 
@@ -52,8 +52,8 @@ pub(super) fn exists(dir: &Path) -> bool {
 pub(super) fn create(dir: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("failed to make {}", dir.display()))?;
     let (certificate, key) = new_authority()?;
-    write(&dir.join("ca.key"), &key, SECRET)?;
-    write(&dir.join("ca.crt"), &certificate, PUBLIC)
+    write(&dir.join("ca.key"), &key, KEY_MODE)?;
+    write(&dir.join("ca.crt"), &certificate, CERT_MODE)
 }
 
 /// Creates a new authority, which issues all further certificates. The old authority stays trusted. This works even if
@@ -70,11 +70,11 @@ pub(super) fn add(dir: &Path) -> anyhow::Result<()> {
     // With this order of writes, an interruption leaves the old authority working, and `retire` undoes the partial
     // change.
     if dir.join("ca.key").exists() {
-        write(&dir.join("ca-old.key"), &read(&dir.join("ca.key"))?, SECRET)?;
+        write(&dir.join("ca-old.key"), &read(&dir.join("ca.key"))?, KEY_MODE)?;
     }
-    write(&dir.join("ca-old.crt"), &old, PUBLIC)?;
-    write(&dir.join("ca.crt"), &(certificate + &old), PUBLIC)?;
-    write(&dir.join("ca.key"), &key, SECRET)
+    write(&dir.join("ca-old.crt"), &old, CERT_MODE)?;
+    write(&dir.join("ca.crt"), &(certificate + &old), CERT_MODE)?;
+    write(&dir.join("ca.key"), &key, KEY_MODE)
 }
 
 /// Removes all authorities except the issuing one. Fails unless it has issued all node certificates in the directory.
@@ -97,7 +97,7 @@ pub(super) fn retire(dir: &Path) -> anyhow::Result<()> {
          their nodes; delete those of removed nodes",
         behind.join(", ")
     );
-    write(&dir.join("ca.crt"), &authority.certificate, PUBLIC)?;
+    write(&dir.join("ca.crt"), &authority.certificate, CERT_MODE)?;
     for old in ["ca-old.key", "ca-old.crt"].map(|name| dir.join(name)) {
         if old.exists() {
             fs::remove_file(&old).with_context(|| format!("failed to remove {}", old.display()))?;
@@ -130,7 +130,7 @@ impl Authority {
         let (all, key) = (read(&cert_file)?, read(&key_file)?);
         pem::certificates(all.as_bytes()).map_err(|why| anyhow!("{}: {why}", cert_file.display()))?;
         let der = pem::private_key(key.as_bytes()).map_err(|why| anyhow!("{}: {why}", key_file.display()))?;
-        let with_key = |text| Some((text, certified(str::as_bytes(text), key.as_bytes()).ok()?));
+        let with_key = |text| Some((text, certified_key(str::as_bytes(text), key.as_bytes()).ok()?));
         let Some((text, own)) = all.split_inclusive(END).find_map(with_key) else {
             bail!(
                 "{} does not match any certificate in {}",
@@ -143,7 +143,7 @@ impl Authority {
         Ok(Self {
             issuer: issuer.with_context(|| format!("{} is not a CA certificate", cert_file.display()))?,
             certificate: format!("{}\n", text.trim()),
-            expires_s: facts(&own.cert[0]).map_err(anyhow::Error::msg)?.expires_s,
+            expires_s: certificate_info(&own.cert[0]).map_err(anyhow::Error::msg)?.expires_s,
         })
     }
 
@@ -202,7 +202,7 @@ fn name(params: &mut CertificateParams, name: &str) {
 fn valid_for(params: &mut CertificateParams, days: u32) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let epoch = date_time_ymd(1970, 1, 1);
-    params.not_before = epoch + now.saturating_sub(BEFORE);
+    params.not_before = epoch + now.saturating_sub(BACKDATE_BY);
     params.not_after = epoch + now + Duration::from_secs(u64::from(days) * 24 * 3600);
 }
 

@@ -17,7 +17,7 @@ use serde::Serialize;
 use self::endpoints::Endpoint;
 use self::metrics::Metrics;
 use super::exit::Failure;
-use super::output::{Output, visible};
+use super::output::{Output, escape_text};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -62,7 +62,7 @@ struct Examination {
     endpoints: Vec<Endpoint>,
     nodes: Vec<Node>,
     /// The nodes that did not respond to this command, each with the error.
-    silent: Vec<(u64, String)>,
+    unreachable: Vec<(u64, String)>,
     now: Timestamp,
 }
 
@@ -82,11 +82,11 @@ impl Doctor {
         let examination = examine(&client).await.map_err(|failure| {
             let hint =
                 "nothing was examined or written: check --endpoints, --token and --ca-file, and that a node is running";
-            failure.midway(hint.to_owned())
+            failure.with_hint(hint.to_owned())
         })?;
         let findings = rules::findings(&examination);
         output.value(&serde_json::json!({ "findings": findings }), || {
-            let texts: Vec<String> = findings.iter().map(in_words).collect();
+            let texts: Vec<String> = findings.iter().map(format_finding).collect();
             texts.join("\n")
         })?;
         if let Some(path) = &self.bundle {
@@ -106,7 +106,7 @@ async fn examine(client: &Client) -> Result<Examination, Failure> {
         [] => client.clone(),
         urls => client.with_endpoints(urls)?,
     };
-    let cluster = super::status::settled(client).await?;
+    let cluster = super::status::cluster_status(client).await?;
     let answers = join_all(cluster.nodes.iter().map(|node| examine_node(client, node.id))).await;
     let (mut nodes, mut silent) = (Vec::new(), Vec::new());
     for (member, answer) in cluster.nodes.iter().zip(answers) {
@@ -120,7 +120,7 @@ async fn examine(client: &Client) -> Result<Examination, Failure> {
         cluster,
         endpoints,
         nodes,
-        silent,
+        unreachable: silent,
         now,
     })
 }
@@ -139,13 +139,13 @@ async fn examine_node(client: &Client, id: u64) -> Result<Node, quorate_client::
     })
 }
 
-fn in_words(finding: &Finding) -> String {
+fn format_finding(finding: &Finding) -> String {
     let subject = finding
         .node
         .map_or_else(|| "cluster".to_owned(), |id| format!("node {id}"));
     format!(
         "{subject}: {}\n  {}",
-        visible(&finding.problem),
-        visible(&finding.advice)
+        escape_text(&finding.problem),
+        escape_text(&finding.advice)
     )
 }

@@ -95,7 +95,9 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
         }
     }
     let differences = |values: &BTreeMap<&str, Vec<u64>>| {
-        let each = values.iter().map(|(value, ids)| format!("{value} at {}", named(ids)));
+        let each = values
+            .iter()
+            .map(|(value, ids)| format!("{value} at {}", format_node_ids(ids)));
         each.collect::<Vec<_>>().join("; ")
     };
     for (name, values) in settings.iter().filter(|(_, values)| values.len() > 1) {
@@ -106,10 +108,13 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
         );
     }
     if authorities.len() > 1 {
-        let groups: Vec<String> = authorities.values().map(|ids| named(ids)).collect();
+        let groups: Vec<String> = authorities.values().map(|ids| format_node_ids(ids)).collect();
         found.add(
             "authority",
-            format!("these groups of nodes trust different authorities: {}", groups.join("; ")),
+            format!(
+                "these groups of nodes trust different authorities: {}",
+                groups.join("; ")
+            ),
             "Copy the same --peer-tls-ca file to all nodes. They load it without a restart.",
         );
     }
@@ -159,7 +164,7 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
         .problem
         .as_ref()
         .or_else(|| seen().find_map(|(_, node)| node.problem.as_ref()));
-    let silence = examination.silent.iter().find(|(id, _)| *id == member.id);
+    let silence = examination.unreachable.iter().find(|(id, _)| *id == member.id);
     let node = examination.nodes.iter().find(|node| node.id == member.id);
     let cut_off_from: Vec<u64> = seen()
         .filter(|(_, node)| is_unreachable(node))
@@ -182,7 +187,11 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
     } else if !cut_off_from.is_empty() {
         found.add(
             "link",
-            format!("{} cannot reach it at {}", named(&cut_off_from), member.peer_addr),
+            format!(
+                "{} cannot reach it at {}",
+                format_node_ids(&cut_off_from),
+                member.peer_addr
+            ),
             "Check that address, firewalls and the peer certificates. The logs of both sides give the cause.",
         );
     } else if let Some(problem) = problem {
@@ -309,7 +318,7 @@ fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found:
 }
 
 /// Formats node ids as `node 2` or `nodes 1, 3`.
-fn named(ids: &[u64]) -> String {
+fn format_node_ids(ids: &[u64]) -> String {
     let list: Vec<String> = ids.iter().map(u64::to_string).collect();
     format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, list.join(", "))
 }
@@ -340,7 +349,7 @@ mod tests {
             nodes: [1, 2, 3].map(node).into(),
             cluster,
             endpoints: Vec::new(),
-            silent: Vec::new(),
+            unreachable: Vec::new(),
             now: Timestamp::from_second(1_000_000).expect("it is a time"),
         }
     }
@@ -430,7 +439,7 @@ mod tests {
         examination.nodes[0].view.as_mut().expect("it has one").nodes[2].state = "unreachable".to_owned();
         assert_eq!(kinds(&examination), [("link", Some(3))]);
         examination.nodes.pop();
-        examination.silent.push((3, "no route".to_owned()));
+        examination.unreachable.push((3, "no route".to_owned()));
         assert_eq!(kinds(&examination), [("not_examined", Some(3))]);
         examination.cluster.nodes[2].state = "unreachable".to_owned();
         assert_eq!(kinds(&examination), [("down", Some(3))]);

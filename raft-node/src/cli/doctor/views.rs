@@ -53,7 +53,10 @@ pub(super) fn check_views(examination: &Examination, found: &mut Findings) {
             .map(|(list, who)| format!("[{list}] for {}", who.join(", ")));
         found.add(
             "members",
-            format!("the nodes disagree on the members: {}", each.collect::<Vec<_>>().join("; ")),
+            format!(
+                "the nodes disagree on the members: {}",
+                each.collect::<Vec<_>>().join("; ")
+            ),
             "Wait if a node is being added or removed. Otherwise a node is cut off from the leader, or was removed \
              but is still running.",
         );

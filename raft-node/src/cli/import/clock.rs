@@ -6,10 +6,10 @@
 use jiff::ToSpan;
 use jiff::civil::{Date, Time};
 
-use super::stamp::{Day, Stamp};
+use super::stamp::{Day, LineTimestamp};
 
 /// The time of day that a line shows, in seconds since midnight.
-pub(crate) type Shown = u32;
+pub(crate) type TimeOfDay = u32;
 
 const HOUR: i64 = 3600;
 const HALF_DAY: i64 = 12 * HOUR;
@@ -20,19 +20,19 @@ const SET_BACK_MAX: i64 = 2 * HOUR;
 
 /// Whether a log uses a 12-hour or a 24-hour clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Hours {
+pub(crate) enum ClockKind {
     #[default]
     Twelve,
     TwentyFour,
 }
 
-impl Hours {
+impl ClockKind {
     /// Takes one line's time into account. A single hour of 0 or above 12 proves that the whole log uses a 24-hour
     /// clock.
-    pub(crate) fn see(&mut self, shown: Shown) {
+    pub(crate) fn observe(&mut self, shown: TimeOfDay) {
         let hour = i64::from(shown) / HOUR;
         if hour == 0 || hour > 12 {
-            *self = Hours::TwentyFour;
+            *self = ClockKind::TwentyFour;
         }
     }
 }
@@ -40,41 +40,41 @@ impl Hours {
 /// Tracks the current date and time while a log is read from its first line.
 #[derive(Debug)]
 pub(crate) struct Clock {
-    hours: Hours,
+    hours: ClockKind,
     date: Date,
     /// The last time of day that the log showed. `None` if the next time must not be compared with it.
-    before: Option<i64>,
+    previous: Option<i64>,
     /// The seconds from midnight at the start of `date` to the last line.
     seconds: i64,
 }
 
 impl Clock {
-    pub(crate) fn new(date: Date, hours: Hours) -> Self {
+    pub(crate) fn new(date: Date, hours: ClockKind) -> Self {
         Self {
             hours,
             date,
-            before: None,
+            previous: None,
             seconds: 0,
         }
     }
 
     /// Returns the timestamp of the next line in RFC 3339 format. A line without a time gets that of the previous line,
     /// or midnight at the start of the log. An explicit date in the line overrides the inferred date.
-    pub(crate) fn next(&mut self, stamp: Stamp) -> String {
+    pub(crate) fn next(&mut self, stamp: LineTimestamp) -> String {
         if let Some(day) = stamp.day {
             self.date = self.date_of(day);
             self.seconds = 0;
-            self.before = None;
+            self.previous = None;
         }
-        if let Some(shown) = stamp.clock.map(i64::from) {
-            let ahead = match self.before {
-                Some(before) => self.seconds - before + passed(self.hours, before - shown),
+        if let Some(shown) = stamp.time_of_day.map(i64::from) {
+            let ahead = match self.previous {
+                Some(before) => self.seconds - before + rollover_seconds(self.hours, before - shown),
                 None => self.seconds - self.seconds.rem_euclid(DAY),
             };
             self.seconds = ahead + shown;
             // Programs with a 12-hour clock still use 24-hour times in dated lines, so the next line cannot be compared
             // with this one.
-            self.before = (stamp.day.is_none() || self.hours == Hours::TwentyFour).then_some(shown);
+            self.previous = (stamp.day.is_none() || self.hours == ClockKind::TwentyFour).then_some(shown);
         }
         let midnight = self.date.to_datetime(Time::midnight());
         let time = midnight.saturating_add(self.seconds.seconds());
@@ -85,7 +85,7 @@ impl Clock {
     fn date_of(&self, day: Day) -> Date {
         let (month, day) = match day {
             Day::Date(date) => return date,
-            Day::OfYear { month, day } => (month, day),
+            Day::WithoutYear { month, day } => (month, day),
         };
         let years = [0, 1, -1].map(|years| self.date.year().saturating_add(years));
         let dates = years.into_iter().filter_map(|year| Date::new(year, month, day).ok());
@@ -96,15 +96,15 @@ impl Clock {
 
 /// Returns the seconds to add to all later times when the clock steps back by `back` seconds. A negative `back` is a
 /// step forward.
-fn passed(hours: Hours, back: i64) -> i64 {
+fn rollover_seconds(hours: ClockKind, back: i64) -> i64 {
     match hours {
         // The clock was set back across midnight, so the previous day continues.
-        Hours::TwentyFour if back < SET_BACK_MAX - DAY => -DAY,
-        Hours::TwentyFour if back <= SET_BACK_MAX => 0,
-        Hours::TwentyFour => DAY,
-        Hours::Twelve if back > HALF_DAY => DAY,
-        Hours::Twelve if back > 0 => HALF_DAY,
-        Hours::Twelve => 0,
+        ClockKind::TwentyFour if back < SET_BACK_MAX - DAY => -DAY,
+        ClockKind::TwentyFour if back <= SET_BACK_MAX => 0,
+        ClockKind::TwentyFour => DAY,
+        ClockKind::Twelve if back > HALF_DAY => DAY,
+        ClockKind::Twelve if back > 0 => HALF_DAY,
+        ClockKind::Twelve => 0,
     }
 }
 
@@ -117,17 +117,17 @@ mod tests {
     fn times(clocks: &str) -> String {
         let shown = |clock: &str| {
             let (hours, minutes) = clock.split_once(':')?;
-            let number = |text: &str| text.parse::<Shown>().expect("a number");
+            let number = |text: &str| text.parse::<TimeOfDay>().expect("a number");
             Some(number(hours) * 3600 + number(minutes) * 60)
         };
-        let shown: Vec<Option<Shown>> = clocks.split(' ').map(shown).collect();
-        let mut hours = Hours::default();
-        shown.iter().flatten().for_each(|shown| hours.see(*shown));
+        let shown: Vec<Option<TimeOfDay>> = clocks.split(' ').map(shown).collect();
+        let mut hours = ClockKind::default();
+        shown.iter().flatten().for_each(|shown| hours.observe(*shown));
         let mut clock = Clock::new("2004-12-31".parse().expect("a date"), hours);
         let times = shown.iter().map(|shown| {
-            clock.next(Stamp {
+            clock.next(LineTimestamp {
                 day: None,
-                clock: *shown,
+                time_of_day: *shown,
             })[5..16]
                 .replace('T', "_")
         });
@@ -193,14 +193,14 @@ mod tests {
     }
 
     #[test]
-    fn a_day_that_a_line_names_counts_more_than_steps() {
+    fn an_explicit_date_overrides_the_inferred_one() {
         let date = |text: &str| Some(Day::Date(text.parse().expect("a date")));
-        let of_year = |month, day| Some(Day::OfYear { month, day });
-        let hour = |hour: Shown| Some(hour * 3600);
+        let of_year = |month, day| Some(Day::WithoutYear { month, day });
+        let hour = |hour: TimeOfDay| Some(hour * 3600);
         for (hours, stamps, expected) in [
             // A date line, followed by a first message late on that day.
             (
-                Hours::TwentyFour,
+                ClockKind::TwentyFour,
                 vec![
                     (None, hour(9)),
                     (date("2005-02-01"), None),
@@ -211,13 +211,13 @@ mod tests {
             ),
             // A dated line before midnight, followed by an undated line after midnight.
             (
-                Hours::TwentyFour,
+                ClockKind::TwentyFour,
                 vec![(date("2005-02-01"), hour(23)), (None, hour(0))],
                 "2005-02-01T23 2005-02-02T00",
             ),
             // Dates without a year: into the new year, then back to 31 December.
             (
-                Hours::TwentyFour,
+                ClockKind::TwentyFour,
                 vec![
                     (of_year(12, 31), hour(23)),
                     (of_year(1, 1), hour(1)),
@@ -227,16 +227,16 @@ mod tests {
             ),
             // A morning whose hours fit both a 12-hour and a 24-hour clock.
             (
-                Hours::Twelve,
+                ClockKind::Twelve,
                 vec![(date("2005-02-01"), hour(10)), (None, hour(9)), (None, hour(11))],
                 "2005-02-01T10 2005-02-01T09 2005-02-01T11",
             ),
         ] {
             let mut clock = Clock::new("2004-12-31".parse().expect("a date"), hours);
             let times = stamps.iter().map(|(day, shown)| {
-                let stamp = Stamp {
+                let stamp = LineTimestamp {
                     day: *day,
-                    clock: *shown,
+                    time_of_day: *shown,
                 };
                 clock.next(stamp)[..13].to_owned()
             });

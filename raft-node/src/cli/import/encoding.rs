@@ -3,7 +3,7 @@
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 /// The value of `--encoding`, or `None` for UTF-8.
-pub(crate) type Given = Option<&'static Encoding>;
+pub(crate) type OptionalEncoding = Option<&'static Encoding>;
 
 /// Looks up an encoding by any of its WHATWG labels, such as `latin1` for windows-1252.
 pub(crate) fn parse(name: &str) -> Result<&'static Encoding, String> {
@@ -15,7 +15,7 @@ pub(crate) fn parse(name: &str) -> Result<&'static Encoding, String> {
 
 /// Detects a file's encoding from its first bytes. Returns the encoding (`None` for UTF-8) and the length of the byte
 /// order mark.
-pub(crate) fn of_file(beginning: &[u8], given: Given) -> (Given, usize) {
+pub(crate) fn of_file(beginning: &[u8], given: OptionalEncoding) -> (OptionalEncoding, usize) {
     if let Some((encoding, mark_bytes)) = Encoding::for_bom(beginning) {
         return (Some(encoding).filter(|encoding| *encoding != UTF_8), mark_bytes);
     }
@@ -32,28 +32,28 @@ pub(crate) fn of_file(beginning: &[u8], given: Given) -> (Given, usize) {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LineEnd {
     /// LF, or CRLF.
-    Byte,
+    Lf,
     /// CR alone, as on classic Mac OS.
-    Return,
+    Cr,
     LittleEndian,
     BigEndian,
 }
 
 impl LineEnd {
-    pub(crate) fn of_file(beginning: &[u8], encoding: Given) -> Self {
+    pub(crate) fn of_file(beginning: &[u8], encoding: OptionalEncoding) -> Self {
         match encoding {
             Some(encoding) if encoding == UTF_16LE => LineEnd::LittleEndian,
             Some(encoding) if encoding == UTF_16BE => LineEnd::BigEndian,
-            _ if beginning.contains(&b'\r') && !beginning.contains(&b'\n') => LineEnd::Return,
-            _ => LineEnd::Byte,
+            _ if beginning.contains(&b'\r') && !beginning.contains(&b'\n') => LineEnd::Cr,
+            _ => LineEnd::Lf,
         }
     }
 
     /// Returns the last byte of the line ending, which is the byte to scan for.
     pub(crate) fn last_byte(self) -> u8 {
         match self {
-            LineEnd::Byte | LineEnd::BigEndian => b'\n',
-            LineEnd::Return => b'\r',
+            LineEnd::Lf | LineEnd::BigEndian => b'\n',
+            LineEnd::Cr => b'\r',
             LineEnd::LittleEndian => 0,
         }
     }
@@ -61,8 +61,8 @@ impl LineEnd {
     /// Returns whether `line`, which must start at the beginning of a line, ends with a line ending.
     pub(crate) fn ends(self, line: &[u8]) -> bool {
         match self {
-            LineEnd::Byte => line.ends_with(b"\n"),
-            LineEnd::Return => line.ends_with(b"\r"),
+            LineEnd::Lf => line.ends_with(b"\n"),
+            LineEnd::Cr => line.ends_with(b"\r"),
             LineEnd::LittleEndian => line.len().is_multiple_of(2) && line.ends_with(b"\n\0"),
             LineEnd::BigEndian => line.len().is_multiple_of(2) && line.ends_with(b"\0\n"),
         }
@@ -71,7 +71,7 @@ impl LineEnd {
 
 /// Decodes `bytes`, replacing each invalid sequence with U+FFFD. Returns the text and the number of invalid bytes. For
 /// encodings other than UTF-8, it counts the replacements instead.
-pub(crate) fn decode(bytes: &[u8], encoding: Given) -> (String, u64) {
+pub(crate) fn decode(bytes: &[u8], encoding: OptionalEncoding) -> (String, u64) {
     let Some(encoding) = encoding else {
         return decode_utf8(bytes);
     };

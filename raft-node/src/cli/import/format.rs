@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use quorate_client::wire::{BatchPost, Message};
 
-use super::encoding::Given;
+use super::encoding::OptionalEncoding;
 use super::lines::{Blanks, TextLine};
 
 /// Converts the lines of one file to messages. The methods are called in the order in which they are declared. The file
@@ -22,19 +22,19 @@ pub(crate) trait Format: Debug {
     fn check(&mut self, number: u64, line: &TextLine) -> Result<(), String>;
 
     /// Validates the file as a whole, after all lines have been checked. The error text is printed after the file name.
-    fn checked(&mut self) -> Result<(), String> {
+    fn finish_check(&mut self) -> Result<(), String> {
         Ok(())
     }
 
     /// Returns the senders whose names are not allowed for new users, each with the number of their first line. These
     /// users must already exist.
-    fn old_names(&self) -> &BTreeMap<String, u64> {
+    fn senders_that_must_exist(&self) -> &BTreeMap<String, u64> {
         static NONE: BTreeMap<String, u64> = BTreeMap::new();
         &NONE
     }
 
     /// Returns whether the file may still be growing, so that a last line without a line ending may be incomplete.
-    fn grows(&self) -> bool {
+    fn may_grow(&self) -> bool {
         false
     }
 
@@ -45,10 +45,10 @@ pub(crate) trait Format: Debug {
 
     /// Receives a page of the room's history, starting with the newest page. Returns `Break` once the format knows
     /// which lines the room already has.
-    fn meet(&mut self, page: &[Message]) -> ControlFlow<()>;
+    fn scan_history(&mut self, page: &[Message]) -> ControlFlow<()>;
 
     /// Returns whether an earlier run has imported the line.
-    fn is_there(&self, number: u64) -> bool;
+    fn is_imported(&self, number: u64) -> bool;
 
     /// Returns the seq of the message that an earlier run created from the line.
     fn seq_of(&self, _number: u64) -> Option<u64> {
@@ -80,6 +80,6 @@ pub(crate) struct Source {
     pub(crate) path: PathBuf,
     /// The file name, without its directory.
     pub(crate) name: String,
-    pub(crate) encoding: Given,
+    pub(crate) encoding: OptionalEncoding,
     pub(crate) format: Box<dyn Format>,
 }

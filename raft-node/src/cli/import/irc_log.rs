@@ -7,15 +7,15 @@ use quorate_client::wire::{BatchMessage, BatchPost, Message};
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 use quorate_state_machine::names::ROOT;
 
-use super::clock::{Clock, Hours};
+use super::clock::{Clock, ClockKind};
 use super::format::Format;
 use super::key::FileKey;
 use super::lines::TextLine;
-use super::log_line::{self, Said};
+use super::log_line::{self, LineKind};
 use super::nick::user_name;
 use super::raw_line;
-use super::stamp::{Day, Stamp};
-use super::there::{Reading, There};
+use super::stamp::{Day, LineTimestamp};
+use super::there::{ImportedLines, ParsedLine};
 
 /// The maximum number of characters of the first line that are quoted when a file is rejected.
 const SHOWN_CHARS_MAX: usize = 60;
@@ -28,17 +28,17 @@ pub(crate) struct IrcLog {
     /// The date of the first line. If `None`, the first date in the log is used.
     date: Option<Date>,
     /// The log's clock type. Like `understood`, it is final only after the whole file has been checked.
-    hours: Hours,
+    hours: ClockKind,
     understood: u64,
     /// The start of the first line that is not blank, for the error message.
     first: Option<String>,
-    there: There,
+    imported: ImportedLines,
     clock: Clock,
 }
 
 /// The message fields parsed from one line.
-struct Read<'a> {
-    stamp: Stamp,
+struct IrcLine<'a> {
+    stamp: LineTimestamp,
     kind: Option<&'static str>,
     sender: String,
     text: &'a str,
@@ -52,45 +52,48 @@ impl IrcLog {
             key: FileKey::new("irc", name),
             raw,
             date,
-            hours: Hours::default(),
+            hours: ClockKind::default(),
             understood: 0,
             first: None,
-            there: There::default(),
-            clock: Clock::new(date.unwrap_or_default(), Hours::default()),
+            imported: ImportedLines::default(),
+            clock: Clock::new(date.unwrap_or_default(), ClockKind::default()),
         }
     }
 
-    fn read<'a>(&self, line: &'a str) -> Read<'a> {
+    fn read<'a>(&self, line: &'a str) -> IrcLine<'a> {
         if self.raw { read_raw(line) } else { read_log(line) }
     }
 }
 
-fn read_log(line: &str) -> Read<'_> {
+fn read_log(line: &str) -> IrcLine<'_> {
     let parsed = log_line::parse(line);
-    let (kind, sender, text) = match parsed.said {
-        Said::Text { nick, text } => (None, user_name(nick), text),
-        Said::Action { nick, text } => (Some("action"), user_name(nick), text),
-        Said::Event | Said::Unknown => (Some("system"), ROOT.to_owned(), line),
+    let (kind, sender, text) = match parsed.kind {
+        LineKind::Text { nick, text } => (None, user_name(nick), text),
+        LineKind::Action { nick, text } => (Some("action"), user_name(nick), text),
+        LineKind::Event | LineKind::Unknown => (Some("system"), ROOT.to_owned(), line),
     };
-    Read {
+    IrcLine {
         stamp: parsed.stamp,
         kind,
         sender,
         text,
-        understood: parsed.said != Said::Unknown,
+        understood: parsed.kind != LineKind::Unknown,
     }
 }
 
-fn read_raw(line: &str) -> Read<'_> {
+fn read_raw(line: &str) -> IrcLine<'_> {
     let parsed = raw_line::parse(line);
-    let (kind, sender, text) = match parsed.said {
-        raw_line::Said::Text { nick, text } => (None, user_name(nick), text),
-        raw_line::Said::Action { nick, text } => (Some("action"), user_name(nick), text),
-        raw_line::Said::System { text } => (Some("system"), ROOT.to_owned(), text),
+    let (kind, sender, text) = match parsed.kind {
+        raw_line::LineKind::Text { nick, text } => (None, user_name(nick), text),
+        raw_line::LineKind::Action { nick, text } => (Some("action"), user_name(nick), text),
+        raw_line::LineKind::System { text } => (Some("system"), ROOT.to_owned(), text),
     };
     let clock = parsed.clock.map(|minutes| u32::from(minutes) * 60);
-    Read {
-        stamp: Stamp { day: None, clock },
+    IrcLine {
+        stamp: LineTimestamp {
+            day: None,
+            time_of_day: clock,
+        },
         kind,
         sender,
         text,
@@ -103,13 +106,18 @@ impl Format for IrcLog {
         let read = self.read(&line.text);
         if read.text.len() > TEXT_BYTES_MAX {
             let bytes = read.text.len();
-            return Err(format!("has {bytes} bytes; a message can have at most {TEXT_BYTES_MAX}"));
+            return Err(format!(
+                "has {bytes} bytes; a message can have at most {TEXT_BYTES_MAX}"
+            ));
         }
-        let Read { stamp, understood, .. } = read;
+        let IrcLine { stamp, understood, .. } = read;
         self.understood += u64::from(understood);
         match stamp {
-            Stamp { day: None, clock } => clock.into_iter().for_each(|shown| self.hours.see(shown)),
-            Stamp { day: Some(day), .. } => {
+            LineTimestamp {
+                day: None,
+                time_of_day: clock,
+            } => clock.into_iter().for_each(|shown| self.hours.observe(shown)),
+            LineTimestamp { day: Some(day), .. } => {
                 if let Day::Date(date) = day {
                     self.date.get_or_insert(date);
                 }
@@ -121,7 +129,7 @@ impl Format for IrcLog {
         Ok(())
     }
 
-    fn checked(&mut self) -> Result<(), String> {
+    fn finish_check(&mut self) -> Result<(), String> {
         if !self.raw
             && self.understood == 0
             && let Some(first) = &self.first
@@ -134,7 +142,7 @@ impl Format for IrcLog {
         Ok(())
     }
 
-    fn grows(&self) -> bool {
+    fn may_grow(&self) -> bool {
         !self.raw
     }
 
@@ -144,38 +152,38 @@ impl Format for IrcLog {
 
     /// Continues until it finds the message for line 1, or the history ends. It cannot stop earlier, because others may
     /// have written any number of messages since the last import.
-    fn meet(&mut self, page: &[Message]) -> ControlFlow<()> {
+    fn scan_history(&mut self, page: &[Message]) -> ControlFlow<()> {
         for message in page.iter().rev() {
             let line = message.client_id.as_deref().and_then(|id| self.key.line(id));
             if let Some(line) = line {
-                self.there.add(line, message);
+                self.imported.add(line, message);
             }
         }
-        if self.there.has(1) {
+        if self.imported.has(1) {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(())
         }
     }
 
-    fn is_there(&self, number: u64) -> bool {
-        self.there.has(number)
+    fn is_imported(&self, number: u64) -> bool {
+        self.imported.has(number)
     }
 
     fn seq_of(&self, number: u64) -> Option<u64> {
-        self.there.seq(number)
+        self.imported.seq(number)
     }
 
     /// Accepts any of three readings of the line, because rooms may have been imported by earlier builds. Those kept
     /// prefixes such as `@` in the nick, and attributed unrecognised lines to root.
     fn compare(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
-        if !self.there.has(number) {
+        if !self.imported.has(number) {
             return Ok(());
         }
         let (log, raw) = (read_log(&line.text), read_raw(&line.text));
         let readings = [(&*log.sender, log.text), (&*raw.sender, raw.text), (ROOT, &*line.text)];
-        let readings = readings.map(|(sender, text)| Reading { sender, text });
-        self.there.compare(number, &readings).map_err(|seq| {
+        let readings = readings.map(|(sender, text)| ParsedLine { sender, text });
+        self.imported.compare(number, &readings).map_err(|seq| {
             format!(
                 "differs from message {seq} of the room, which came from a log of the same name: rename this file, \
                  or import it into another room"

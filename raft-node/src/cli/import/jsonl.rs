@@ -24,7 +24,7 @@ use super::lines::{Blanks, TextLine};
 
 /// The fields that are read from a line. All other fields are ignored.
 #[derive(Deserialize)]
-struct Given {
+struct InputLine {
     sender: String,
     sent_at: String,
     /// The text. It may be missing only for a redacted message.
@@ -48,7 +48,7 @@ pub(crate) struct JsonLines {
     key: FileKey,
     /// A hash of each line, used to recognise its message in the room. Together with `seqs`, this takes 16 bytes of
     /// memory per line.
-    prints: Vec<u64>,
+    fingerprints: Vec<u64>,
     /// The original seq of each line, in ascending order. A line without a seq gets the previous line's seq plus one.
     seqs: Vec<u64>,
     /// See [`Format::old_names`].
@@ -62,7 +62,7 @@ impl JsonLines {
     pub(crate) fn new(name: &str) -> Self {
         Self {
             key: FileKey::new("jsonl", name),
-            prints: Vec::new(),
+            fingerprints: Vec::new(),
             seqs: Vec::new(),
             old_names: BTreeMap::new(),
             done: 0,
@@ -71,7 +71,7 @@ impl JsonLines {
     }
 
     /// Maps an original seq to the seq in the target room. Returns `None` if the file has no such message.
-    fn seq_here(&self, seq: u64) -> Option<u64> {
+    fn target_seq(&self, seq: u64) -> Option<u64> {
         let index = self.seqs.binary_search(&seq).ok()?;
         Some(self.base + index as u64 + 1)
     }
@@ -87,37 +87,39 @@ impl Format for JsonLines {
         let last = self.seqs.last().copied().unwrap_or_default();
         let seq = given.seq.unwrap_or(last + 1);
         if seq <= last && !self.seqs.is_empty() {
-            return Err(format!("has seq {seq}, which is not greater than the previous seq {last}"));
+            return Err(format!(
+                "has seq {seq}, which is not greater than the previous seq {last}"
+            ));
         }
         if new_name::refusal(&given.sender).is_some() {
             self.old_names.entry(given.sender).or_insert(number);
         }
         self.seqs.push(seq);
-        self.prints.push(print_sent(&message));
+        self.fingerprints.push(fingerprint_outgoing(&message));
         Ok(())
     }
 
-    fn old_names(&self) -> &BTreeMap<String, u64> {
+    fn senders_that_must_exist(&self) -> &BTreeMap<String, u64> {
         &self.old_names
     }
 
     /// Finds the longest prefix of the file whose last lines match the room's newest messages.
-    fn meet(&mut self, newest: &[Message]) -> ControlFlow<()> {
-        let there: Vec<u64> = newest.iter().map(print).collect();
+    fn scan_history(&mut self, newest: &[Message]) -> ControlFlow<()> {
+        let there: Vec<u64> = newest.iter().map(fingerprint).collect();
         let fits = |lines: &usize| {
             let compared = (*lines).min(there.len());
-            self.prints[lines - compared..*lines] == there[there.len() - compared..]
+            self.fingerprints[lines - compared..*lines] == there[there.len() - compared..]
         };
         // A log may have identical lines with the same timestamp. So never count more lines as imported than the room
         // has messages.
         let last_seq = newest.last().map_or(0, |message| message.seq);
         let most = usize::try_from(last_seq).unwrap_or(usize::MAX);
-        let lines = (1..=self.prints.len().min(most)).rev().find(fits);
+        let lines = (1..=self.fingerprints.len().min(most)).rev().find(fits);
         self.done = lines.unwrap_or_default() as u64;
         ControlFlow::Break(())
     }
 
-    fn is_there(&self, number: u64) -> bool {
+    fn is_imported(&self, number: u64) -> bool {
         number <= self.done
     }
 
@@ -128,8 +130,8 @@ impl Format for JsonLines {
     fn message(&mut self, _number: u64, line: &TextLine) -> Result<BatchPost, String> {
         let (given, message) = parse(line)?;
         let mut post = BatchPost::from(message);
-        post.reply_to = given.reply_to.and_then(|seq| self.seq_here(seq));
-        post.thread = given.thread.and_then(|seq| self.seq_here(seq));
+        post.reply_to = given.reply_to.and_then(|seq| self.target_seq(seq));
+        post.thread = given.thread.and_then(|seq| self.target_seq(seq));
         post.mentions = given.mentions;
         post.files = given.file_ids;
         Ok(post)
@@ -142,14 +144,14 @@ impl Format for JsonLines {
 
 /// Parses and validates a line, so that invalid messages are found before anything is sent. The returned message has no
 /// `reply_to` yet.
-fn parse(line: &TextLine) -> Result<(Given, BatchMessage), String> {
+fn parse(line: &TextLine) -> Result<(InputLine, BatchMessage), String> {
     if line.replaced_bytes > 0 {
         return Err("is not UTF-8: give its encoding with --encoding, such as windows-1252".to_owned());
     }
-    let mut given: Given = serde_json::from_str(&line.text).map_err(|error| {
+    let mut given: InputLine = serde_json::from_str(&line.text).map_err(|error| {
         // Exports from other systems have different fields, and are often one JSON value that spans many lines.
         let hint = "--help explains how to convert exports from other systems";
-        format!("is not a valid message: {}; {hint}", without_place(&error))
+        format!("is not a valid message: {}; {hint}", without_line_number(&error))
     })?;
     if given.text.is_none() && given.redacted_at.is_none() {
         return Err("is not a valid message: missing field `text`".to_owned());
@@ -161,7 +163,7 @@ fn parse(line: &TextLine) -> Result<(Given, BatchMessage), String> {
         reply_to: None,
         attributes: given.attributes.take(),
         sender: Some(given.sender.clone()),
-        sent_at: Some(as_the_store_writes(&given.sent_at)?),
+        sent_at: Some(normalize_time(&given.sent_at)?),
     };
     let checked = check(&message, &given.sender);
     checked.map_err(|rejection| format!("is not a valid message: {}", rejection.detail))?;
@@ -181,7 +183,7 @@ fn check(message: &BatchMessage, sender: &str) -> Result<(), Rejection> {
 
 /// Normalises a time with any offset to UTC with milliseconds, as the store returns it. Otherwise a repeated import
 /// would not recognise its messages.
-fn as_the_store_writes(sent_at: &str) -> Result<String, String> {
+fn normalize_time(sent_at: &str) -> Result<String, String> {
     let time = sent_at.parse::<Timestamp>().ok();
     let ms = time.and_then(|time| u64::try_from(time.as_millisecond()).ok());
     let time = time.filter(|_| ms.is_some_and(|ms| fields::sent_at_ms(ms).is_ok()));
@@ -196,7 +198,7 @@ fn as_the_store_writes(sent_at: &str) -> Result<String, String> {
 
 /// Formats a JSON error without serde's line number, as in "at line 1 column 17". Each line is parsed separately, so
 /// only the column is meaningful.
-fn without_place(error: &serde_json::Error) -> String {
+fn without_line_number(error: &serde_json::Error) -> String {
     let words = error.to_string();
     let place = format!(" at line {} column {}", error.line(), error.column());
     match words.strip_suffix(&place) {
@@ -207,9 +209,9 @@ fn without_place(error: &serde_json::Error) -> String {
 
 /// Hashes the fields that an import preserves exactly. It omits the seq and other fields that the store assigns,
 /// `reply_to` (which differs between rooms), and the attributes (whose order may change).
-fn print(message: &Message) -> u64 {
+fn fingerprint(message: &Message) -> u64 {
     let text = message.text.as_deref().unwrap_or_default();
-    print_of((
+    fingerprint_fields((
         &message.sender,
         &message.sent_at,
         &message.kind,
@@ -218,9 +220,9 @@ fn print(message: &Message) -> u64 {
     ))
 }
 
-fn print_sent(message: &BatchMessage) -> u64 {
+fn fingerprint_outgoing(message: &BatchMessage) -> u64 {
     let given = |field: &Option<String>| field.clone().unwrap_or_default();
-    print_of((
+    fingerprint_fields((
         &given(&message.sender),
         &given(&message.sent_at),
         &given(&message.kind),
@@ -229,7 +231,7 @@ fn print_sent(message: &BatchMessage) -> u64 {
     ))
 }
 
-fn print_of(parts: (&str, &str, &str, &str, &Option<String>)) -> u64 {
+fn fingerprint_fields(parts: (&str, &str, &str, &str, &Option<String>)) -> u64 {
     let mut hasher = DefaultHasher::new();
     parts.hash(&mut hasher);
     hasher.finish()

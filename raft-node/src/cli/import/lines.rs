@@ -6,7 +6,7 @@ use encoding_rs::Encoding;
 use tokio::fs::File;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
-use super::encoding::{self, Given, LineEnd};
+use super::encoding::{self, LineEnd, OptionalEncoding};
 use crate::cli::exit::Failure;
 
 /// The limit on the length of a line. It is far above the size limit of a message.
@@ -22,7 +22,7 @@ pub(crate) struct Lines<'a> {
     /// The number of the line that was read last, from 1. Skipped lines are not counted.
     pub(crate) number: u64,
     /// The line number that an editor would show, which includes skipped lines.
-    place: u64,
+    file_line: u64,
     line: Vec<u8>,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct TextLine {
 impl<'a> Lines<'a> {
     /// Opens a file. A byte order mark determines the encoding, and is not part of the first line. `given` applies to
     /// files without one.
-    pub(crate) async fn open(path: &'a Path, given: Given, blanks: Blanks) -> Result<Self, Failure> {
+    pub(crate) async fn open(path: &'a Path, given: OptionalEncoding, blanks: Blanks) -> Result<Self, Failure> {
         let file = File::open(path).await.map_err(|error| failed_to_read(path, error))?;
         let mut reader = BufReader::with_capacity(64 << 10, file);
         let beginning = reader.fill_buf().await.map_err(|error| failed_to_read(path, error))?;
@@ -59,7 +59,7 @@ impl<'a> Lines<'a> {
             end,
             blanks,
             number: 0,
-            place: 0,
+            file_line: 0,
             line: Vec::new(),
         })
     }
@@ -92,9 +92,9 @@ impl<'a> Lines<'a> {
         if self.line.is_empty() {
             return Ok(None);
         }
-        self.place += 1;
+        self.file_line += 1;
         if self.line.len() == LINE_BYTES_MAX {
-            return Err(self.wrong(&format!("has more than {LINE_BYTES_MAX} bytes")));
+            return Err(self.error(&format!("has more than {LINE_BYTES_MAX} bytes")));
         }
         let ended = self.end.ends(&self.line);
         let (mut text, replaced_bytes) = encoding::decode(&self.line, self.encoding);
@@ -114,8 +114,8 @@ impl<'a> Lines<'a> {
 
 impl Lines<'_> {
     /// Returns a usage error for the line that was read last, with the file's path and the line number.
-    pub(crate) fn wrong(&self, why: &str) -> Failure {
-        Failure::Usage(format!("{}: line {} {why}", self.path.display(), self.place))
+    pub(crate) fn error(&self, why: &str) -> Failure {
+        Failure::Usage(format!("{}: line {} {why}", self.path.display(), self.file_line))
     }
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn failed_to_read(path: &Path, error: std::io::Error) -> Failure {
 mod tests {
     use super::*;
 
-    async fn lines(bytes: &[u8], given: Given) -> Vec<(String, bool)> {
+    async fn lines(bytes: &[u8], given: OptionalEncoding) -> Vec<(String, bool)> {
         let directory = tempfile::TempDir::new().expect("a directory");
         let path = directory.path().join("f");
         std::fs::write(&path, bytes).expect("the file is written");
@@ -167,14 +167,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_mark_counts_more_than_the_encoding_that_is_given() {
+    async fn a_byte_order_mark_overrides_the_given_encoding() {
         let given = Some(encoding_rs::WINDOWS_1252);
         assert_eq!(lines(b"Zo\xeb", given).await, [("Zoë".to_owned(), false)]);
         assert_eq!(lines(b"\xff\xfeZ\0o\0\xeb\0", given).await, [("Zoë".to_owned(), false)]);
     }
 
     #[tokio::test]
-    async fn lines_that_are_skipped_count_only_for_people() {
+    async fn skipped_lines_count_only_in_error_messages() {
         let directory = tempfile::TempDir::new().expect("a directory");
         let path = directory.path().join("f");
         std::fs::write(&path, "\na\n \t\nb\n\n").expect("the file is written");
@@ -183,7 +183,7 @@ mod tests {
             assert_eq!(lines.next().await.expect("a line").expect(text).text, text);
         }
         assert_eq!(lines.number, 2);
-        assert!(matches!(lines.wrong("x"), Failure::Usage(text) if text.ends_with("line 4 x")));
+        assert!(matches!(lines.error("x"), Failure::Usage(text) if text.ends_with("line 4 x")));
         assert_eq!(lines.next().await.expect("the end"), None);
     }
 }

@@ -4,16 +4,16 @@
 //! The formats differ enough to be recognised line by line. So the user does not have to name the program, and a file
 //! may mix several formats.
 
-use super::stamp::{self, BLANKS, Stamp};
+use super::stamp::{self, BLANKS, LineTimestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Line<'a> {
-    pub(crate) stamp: Stamp,
-    pub(crate) said: Said<'a>,
+    pub(crate) stamp: LineTimestamp,
+    pub(crate) kind: LineKind<'a>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Said<'a> {
+pub(crate) enum LineKind<'a> {
     Text {
         nick: &'a str,
         text: &'a str,
@@ -31,40 +31,45 @@ pub(crate) enum Said<'a> {
 /// Parses a line, given without its line ending.
 pub(crate) fn parse(line: &str) -> Line<'_> {
     let line = after_colours(line);
-    if let Some(stamp) = mark(line) {
+    if let Some(stamp) = parse_marker(line) {
         return Line {
             stamp,
-            said: Said::Event,
+            kind: LineKind::Event,
         };
     }
     let Some((stamp, rest)) = stamp::split(line) else {
         let bot = line.strip_prefix("=== ").is_some_and(is_event);
         return Line {
-            stamp: Stamp::default(),
-            said: if bot { Said::Event } else { Said::Unknown },
+            stamp: LineTimestamp::default(),
+            kind: if bot { LineKind::Event } else { LineKind::Unknown },
         };
     };
-    let said = columns(stamp, rest).or_else(|| spoken(rest)).unwrap_or(Said::Unknown);
-    if said == Said::Unknown
+    let said = parse_weechat(stamp, rest)
+        .or_else(|| parse_message(rest))
+        .unwrap_or(LineKind::Unknown);
+    if said == LineKind::Unknown
         && let Some(date) = rest.strip_prefix(" --- ")
-        && let dated @ Stamp { day: Some(_), .. } = stamp::in_words(date)
+        && let dated @ LineTimestamp { day: Some(_), .. } = stamp::parse_ctime(date)
     {
         // eggdrop at midnight: `[00:00] --- Mon Nov  3 2025`
-        let clock = stamp.clock;
+        let clock = stamp.time_of_day;
         return Line {
-            stamp: Stamp { clock, ..dated },
-            said: Said::Event,
+            stamp: LineTimestamp {
+                time_of_day: clock,
+                ..dated
+            },
+            kind: LineKind::Event,
         };
     }
-    let event = said == Said::Unknown && rest.strip_prefix(' ').is_some_and(is_told);
+    let event = said == LineKind::Unknown && rest.strip_prefix(' ').is_some_and(is_event_or_notice);
     Line {
         stamp,
-        said: if event { Said::Event } else { said },
+        kind: if event { LineKind::Event } else { said },
     }
 }
 
 /// Parses a marker line, which a program writes when it opens or closes the log, or at midnight.
-fn mark(line: &str) -> Option<Stamp> {
+fn parse_marker(line: &str) -> Option<LineTimestamp> {
     const MARKS: [&str; 9] = [
         "--- Log opened ",
         "--- Log closed ",
@@ -77,36 +82,36 @@ fn mark(line: &str) -> Option<Stamp> {
         "**** ENDING LOGGING AT ",
     ];
     let date = MARKS.iter().find_map(|mark| line.strip_prefix(mark))?;
-    Some(stamp::in_words(date))
+    Some(stamp::parse_ctime(date))
 }
 
 /// Parses WeeChat's format: the date, a nick or symbol, and the text, separated by tabs.
-fn columns(stamp: Stamp, rest: &str) -> Option<Said<'_>> {
+fn parse_weechat(stamp: LineTimestamp, rest: &str) -> Option<LineKind<'_>> {
     stamp.day?;
     let (prefix, text) = rest.strip_prefix('\t')?.split_once('\t')?;
     Some(match prefix.trim() {
-        "" | "--" | "-->" | "<--" | "=!=" => Said::Event,
+        "" | "--" | "-->" | "<--" | "=!=" => LineKind::Event,
         "*" => {
             let (nick, text) = text.split_once(' ').unwrap_or((text, ""));
-            Said::Action {
-                nick: bare(nick)?,
+            LineKind::Action {
+                nick: bare_nick(nick)?,
                 text,
             }
         }
-        nick => Said::Text {
-            nick: bare(nick)?,
+        nick => LineKind::Text {
+            nick: bare_nick(nick)?,
             text,
         },
     })
 }
 
-fn spoken(rest: &str) -> Option<Said<'_>> {
+fn parse_message(rest: &str) -> Option<LineKind<'_>> {
     let rest = rest.strip_prefix([' ', '\u{a0}'])?;
     if let Some(rest) = rest.strip_prefix('<')
         && let Some((nick, text)) = rest.split_once('>')
-        && let (Some(nick), Some(text)) = (bare(nick), text.strip_prefix(BLANKS))
+        && let (Some(nick), Some(text)) = (bare_nick(nick), text.strip_prefix(BLANKS))
     {
-        return Some(Said::Text { nick, text });
+        return Some(LineKind::Text { nick, text });
     }
     if let Some(action) = rest.strip_prefix("Action: ") {
         return action_of(action);
@@ -118,21 +123,21 @@ fn spoken(rest: &str) -> Option<Said<'_>> {
     }
     let told = rest.strip_prefix('*')?.strip_prefix(BLANKS)?;
     if is_event(told) {
-        return Some(Said::Event);
+        return Some(LineKind::Event);
     }
     action_of(told)
 }
 
-fn action_of(rest: &str) -> Option<Said<'_>> {
+fn action_of(rest: &str) -> Option<LineKind<'_>> {
     let (nick, text) = rest.split_once([' ', '\u{a0}'])?;
-    Some(Said::Action {
-        nick: bare(nick)?,
+    Some(LineKind::Action {
+        nick: bare_nick(nick)?,
         text,
     })
 }
 
 /// Strips padding, colour codes and mode prefixes such as `@` from a nick. No nick starts with such a prefix.
-fn bare(nick: &str) -> Option<&str> {
+fn bare_nick(nick: &str) -> Option<&str> {
     const SIGNS: [char; 5] = ['@', '+', '%', '~', '&'];
     let nick = after_colours(nick.trim()).trim_start_matches(SIGNS);
     let nick = after_colours(nick).trim_end_matches(COLOURS).trim();
@@ -156,7 +161,7 @@ fn after_colours(mut text: &str) -> &str {
 }
 
 /// Returns whether the text after the timestamp is an event or a notice, judging by its prefix or its wording.
-fn is_told(rest: &str) -> bool {
+fn is_event_or_notice(rest: &str) -> bool {
     const SIGNS: [&str; 8] = ["*** ", "-!- ", "--> ", "<-- ", "--- ", "-->\t", "<--\t", "---\t"];
     SIGNS.iter().any(|sign| rest.starts_with(sign)) || is_notice(rest) || is_event(rest)
 }

@@ -26,7 +26,7 @@ use quorate_client::Client;
 
 use super::exit::Failure;
 use super::output::Output;
-use encoding::Given;
+use encoding::OptionalEncoding;
 use format::{Format, Source};
 use irc_log::IrcLog;
 use jsonl::JsonLines;
@@ -178,13 +178,18 @@ pub(super) async fn jsonl(client: &Client, file: &PathBuf, room: &str, output: &
     output.value(&summary, || summary.text())
 }
 
-fn irc_sources(files: &[PathBuf], date: Option<Date>, encoding: Given, raw: bool) -> Result<Vec<Source>, Failure> {
+fn irc_sources(
+    files: &[PathBuf],
+    date: Option<Date>,
+    encoding: OptionalEncoding,
+    raw: bool,
+) -> Result<Vec<Source>, Failure> {
     sources(files, encoding, |name| {
         Box::new(IrcLog::new(name, date.or_else(|| date_of_name(name)), raw))
     })
 }
 
-fn jsonl_sources(file: &PathBuf, encoding: Given) -> Result<Vec<Source>, Failure> {
+fn jsonl_sources(file: &PathBuf, encoding: OptionalEncoding) -> Result<Vec<Source>, Failure> {
     sources(std::slice::from_ref(file), encoding, |name| {
         Box::new(JsonLines::new(name))
     })
@@ -193,7 +198,7 @@ fn jsonl_sources(file: &PathBuf, encoding: Given) -> Result<Vec<Source>, Failure
 /// Creates a `Source` for each file. Checks the file names before any request is sent.
 fn sources(
     files: &[PathBuf],
-    encoding: Given,
+    encoding: OptionalEncoding,
     format: impl Fn(&str) -> Box<dyn Format>,
 ) -> Result<Vec<Source>, Failure> {
     let mut names = HashSet::new();

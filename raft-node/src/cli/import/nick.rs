@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn others_are_escaped_always_in_the_same_way() {
+    fn invalid_nicks_are_escaped_deterministically() {
         assert_eq!(user_name("a b/c\u{1}"), "a%20b%2Fc%01");
         assert_eq!(user_name("a\u{3000}"), "a%E3%80%80");
         assert_eq!(user_name("e\u{301}"), "\u{e9}");

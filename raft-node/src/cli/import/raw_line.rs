@@ -7,11 +7,11 @@ pub(crate) type Minutes = u16;
 pub(crate) struct Line<'a> {
     /// The line's time, or `None` if it shows none.
     pub(crate) clock: Option<Minutes>,
-    pub(crate) said: Said<'a>,
+    pub(crate) kind: LineKind<'a>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Said<'a> {
+pub(crate) enum LineKind<'a> {
     /// `[HH:MM] <nick> text`
     Text { nick: &'a str, text: &'a str },
     /// `[HH:MM]  * nick action`. The text does not include the nick.
@@ -25,7 +25,7 @@ pub(crate) enum Said<'a> {
 pub(crate) fn parse(line: &str) -> Line<'_> {
     let system = |clock| Line {
         clock,
-        said: Said::System { text: line },
+        kind: LineKind::System { text: line },
     };
     let Some((clock, rest)) = split_clock(line) else {
         return system(None);
@@ -35,7 +35,7 @@ pub(crate) fn parse(line: &str) -> Line<'_> {
         || system(Some(clock)),
         |said| Line {
             clock: Some(clock),
-            said,
+            kind: said,
         },
     )
 }
@@ -58,19 +58,19 @@ fn two_digits(text: &str) -> Option<(u16, &str)> {
 }
 
 /// Parses ` <nick> text`. The space after the nick is required, even if the text is empty.
-fn text(rest: &str) -> Option<Said<'_>> {
+fn text(rest: &str) -> Option<LineKind<'_>> {
     let (nick, text) = rest.strip_prefix(" <")?.split_once('>')?;
     let text = text.strip_prefix(' ')?;
     let nick = nick.trim();
-    (!nick.is_empty()).then_some(Said::Text { nick, text })
+    (!nick.is_empty()).then_some(LineKind::Text { nick, text })
 }
 
 /// Parses `  * nick action`.
-fn action(rest: &str) -> Option<Said<'_>> {
+fn action(rest: &str) -> Option<LineKind<'_>> {
     let rest = rest.strip_prefix("  * ")?;
     let (nick, text) = rest.split_once(' ')?;
     let nick = nick.trim();
-    (!nick.is_empty()).then_some(Said::Action { nick, text })
+    (!nick.is_empty()).then_some(LineKind::Action { nick, text })
 }
 
 #[cfg(test)]
@@ -80,14 +80,14 @@ mod tests {
     fn text(clock: Minutes, nick: &'static str, text: &'static str) -> Line<'static> {
         Line {
             clock: Some(clock),
-            said: Said::Text { nick, text },
+            kind: LineKind::Text { nick, text },
         }
     }
 
     fn action(clock: Minutes, nick: &'static str, text: &'static str) -> Line<'static> {
         Line {
             clock: Some(clock),
-            said: Said::Action { nick, text },
+            kind: LineKind::Action { nick, text },
         }
     }
 
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_is_the_servers_and_whole() {
+    fn other_lines_become_system_messages() {
         for (line, clock) in [
             ("=== ann [~ann@example.org]  has joined #chat []", None),
             ("=== ann is now known as ann|away", None),
@@ -162,7 +162,7 @@ mod tests {
                 parse(line),
                 Line {
                     clock,
-                    said: Said::System { text: line }
+                    kind: LineKind::System { text: line }
                 },
                 "{line:?}"
             );

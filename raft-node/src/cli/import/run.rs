@@ -25,7 +25,7 @@ const BATCH_BYTES_MAX: usize = 3 << 20;
 const USERS_AT_ONCE: usize = 64;
 /// How long after its last change a file may still have an incomplete last line. Programs write logs in blocks that can
 /// end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
-const WRITTEN_WITHIN: Duration = Duration::from_mins(5);
+const PARTIAL_LINE_AGE_MAX: Duration = Duration::from_mins(5);
 
 /// The summary of an import.
 #[derive(Debug, Default, Serialize)]
@@ -108,29 +108,29 @@ pub(crate) async fn import(
         None => Threads::default(),
     };
     for source in &*sources {
-        check_old_names(client, source).await?;
+        check_required_senders(client, source).await?;
     }
-    let (found, made) = make_room(client, room).await?;
+    let (found, made) = ensure_room(client, room).await?;
     if matches!(made, Made::Before) {
         find_lines(client, &found, sources).await?;
         for (source, total) in sources.iter_mut().zip(&totals) {
             compare_lines(source, *total).await?;
         }
     }
-    let mut work = Work {
+    let mut work = Importer {
         client,
         room,
         room_id: found.id,
         batch_lines,
         // Root is not a stored user, and must not be created.
-        known: HashSet::from([ROOT.to_owned()]),
+        existing_users: HashSet::from([ROOT.to_owned()]),
         summary,
         threads,
         seqs: HashMap::new(),
     };
     for (source, total) in sources.iter_mut().zip(totals) {
         source.format.begin(found.last_seq);
-        work.file(source, total).await?;
+        work.import_file(source, total).await?;
     }
     let mut summary = work.summary;
     summary.elapsed_ms = began.elapsed().as_millis() as u64;
@@ -138,8 +138,8 @@ pub(crate) async fn import(
 }
 
 /// Fails if a sender does not exist and has a name that is not allowed for new users. Runs before anything is sent.
-async fn check_old_names(client: &Client, source: &Source) -> Result<(), Failure> {
-    for (name, line) in source.format.old_names() {
+async fn check_required_senders(client: &Client, source: &Source) -> Result<(), Failure> {
+    for (name, line) in source.format.senders_that_must_exist() {
         let why = new_name::refusal(name).unwrap_or_default();
         match client.user(name).await {
             // If the client cannot even look the name up, creating the user reports the error later.
@@ -158,7 +158,7 @@ enum Made {
     Before,
 }
 
-async fn make_room(client: &Client, room: &str) -> Result<(Room, Made), Failure> {
+async fn ensure_room(client: &Client, room: &str) -> Result<(Room, Made), Failure> {
     let new = NewRoom {
         room: room.to_owned(),
         kind: RoomKind::Public,
@@ -188,12 +188,12 @@ async fn find_lines(client: &Client, room: &Room, sources: &mut [Source]) -> Res
         let page = client.history(&room.room, &from, 500, Level::Linearizable).await?;
         let mut enough = true;
         for source in &mut *sources {
-            enough &= source.format.meet(&page.messages).is_break();
+            enough &= source.format.scan_history(&page.messages).is_break();
         }
         match page.messages.first() {
             Some(first) if !enough && page.more_before => {
                 from = PageFrom::Before(first.seq);
-                progress.at(room.last_seq.saturating_sub(first.seq));
+                progress.set_position(room.last_seq.saturating_sub(first.seq));
             }
             _ => return Ok(()),
         }
@@ -208,19 +208,19 @@ async fn compare_lines(source: &mut Source, total: u64) -> Result<(), Failure> {
         && let Some(line) = lines.next().await?
     {
         let compared = source.format.compare(lines.number, &line);
-        compared.map_err(|why| lines.wrong(&why))?;
+        compared.map_err(|why| lines.error(&why))?;
     }
     Ok(())
 }
 
 /// An import in progress.
-struct Work<'a> {
+struct Importer<'a> {
     client: &'a Client,
     room: &'a str,
     room_id: u64,
     batch_lines: usize,
     /// The users that are known to exist.
-    known: HashSet<String>,
+    existing_users: HashSet<String>,
     summary: Summary,
     threads: Threads,
     /// The seq of each line that was sent. Filled only with `--threads`.
@@ -236,12 +236,12 @@ struct Batch {
     bytes: usize,
 }
 
-impl Work<'_> {
+impl Importer<'_> {
     /// Sends those of the first `total` lines that are not imported yet. Lines appended since the file was checked are
     /// left for the next run.
-    async fn file(&mut self, source: &mut Source, total: u64) -> Result<(), Failure> {
+    async fn import_file(&mut self, source: &mut Source, total: u64) -> Result<(), Failure> {
         let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
-        let start = (1..=total).take_while(|line| source.format.is_there(*line)).count() as u64;
+        let start = (1..=total).take_while(|line| source.format.is_imported(*line)).count() as u64;
         let mut progress = Progress::new(&source.name, total, start);
         let mut batch = Batch::default();
         while lines.number < total
@@ -250,16 +250,16 @@ impl Work<'_> {
             self.summary.lines += 1;
             self.summary.replaced_bytes += line.replaced_bytes;
             let message = source.format.message(lines.number, &line);
-            let mut message = message.map_err(|why| lines.wrong(&why))?;
-            if source.format.is_there(lines.number) {
+            let mut message = message.map_err(|why| lines.error(&why))?;
+            if source.format.is_imported(lines.number) {
                 continue;
             }
-            if let Some(root) = self.threads.of(lines.number) {
+            if let Some(root) = self.threads.root_of(lines.number) {
                 // If the thread's root is in the pending batch, send the batch first to learn the root's seq.
                 if !batch.messages.is_empty() && root >= batch.line {
                     self.send(source, std::mem::take(&mut batch))
                         .await
-                        .map_err(|failure| self.midway(failure))?;
+                        .map_err(|failure| self.with_resume_hint(failure))?;
                 }
                 message.thread = self.seqs.get(&root).copied().or_else(|| source.format.seq_of(root));
             }
@@ -267,8 +267,8 @@ impl Work<'_> {
             if batch.messages.len() >= self.batch_lines || batch.bytes + bytes > BATCH_BYTES_MAX {
                 self.send(source, std::mem::take(&mut batch))
                     .await
-                    .map_err(|failure| self.midway(failure))?;
-                progress.at(lines.number - 1);
+                    .map_err(|failure| self.with_resume_hint(failure))?;
+                progress.set_position(lines.number - 1);
             }
             if batch.messages.is_empty() {
                 batch.line = lines.number;
@@ -277,21 +277,23 @@ impl Work<'_> {
             batch.messages.push(message);
         }
         if !batch.messages.is_empty() {
-            self.send(source, batch).await.map_err(|failure| self.midway(failure))?;
-            progress.at(lines.number);
+            self.send(source, batch)
+                .await
+                .map_err(|failure| self.with_resume_hint(failure))?;
+            progress.set_position(lines.number);
         }
         Ok(())
     }
 
-    fn midway(&self, failure: Failure) -> Failure {
-        failure.midway(format!(
+    fn with_resume_hint(&self, failure: Failure) -> Failure {
+        failure.with_hint(format!(
             "{} lines were sent; run the same import again to resume",
             self.summary.sent
         ))
     }
 
     async fn send(&mut self, source: &Source, batch: Batch) -> Result<(), Failure> {
-        self.make_users(&batch).await?;
+        self.create_users(&batch).await?;
         let count = batch.messages.len() as u64;
         let key = source
             .format
@@ -315,9 +317,11 @@ impl Work<'_> {
     }
 
     /// Creates the batch's senders concurrently, except those that are known to exist.
-    async fn make_users(&mut self, batch: &Batch) -> Result<(), Failure> {
+    async fn create_users(&mut self, batch: &Batch) -> Result<(), Failure> {
         let senders = batch.messages.iter().filter_map(|message| message.sender.as_ref());
-        let mut new: Vec<&String> = senders.filter(|sender| !self.known.contains(*sender)).collect();
+        let mut new: Vec<&String> = senders
+            .filter(|sender| !self.existing_users.contains(*sender))
+            .collect();
         new.sort();
         new.dedup();
         let client = self.client;
@@ -334,7 +338,7 @@ impl Work<'_> {
         });
         let made: Vec<Result<String, Error>> = made.buffer_unordered(USERS_AT_ONCE).collect().await;
         for user in made {
-            self.known.insert(user?);
+            self.existing_users.insert(user?);
         }
         Ok(())
     }
@@ -376,16 +380,16 @@ async fn read_through(source: &mut Source, now: SystemTime) -> Result<Checked, F
         ended = line.ended;
         before_last = source.format.understood();
         let checked = source.format.check(lines.number, &line);
-        checked.map_err(|why| lines.wrong(&why))?;
+        checked.map_err(|why| lines.error(&why))?;
     }
-    let checked = source.format.checked();
+    let checked = source.format.finish_check();
     checked.map_err(|why| Failure::Usage(format!("{} {why}", source.name)))?;
     // A modification time in the future counts as recent.
     let age = metadata
         .modified()
         .ok()
         .and_then(|changed| now.duration_since(changed).ok());
-    let half_written = !ended && source.format.grows() && age.unwrap_or_default() < WRITTEN_WITHIN;
+    let half_written = !ended && source.format.may_grow() && age.unwrap_or_default() < PARTIAL_LINE_AGE_MAX;
     Ok(Checked {
         lines: lines.number - u64::from(half_written),
         understood: if half_written {

@@ -2,23 +2,23 @@
 
 use jiff::civil::Date;
 
-use super::clock::Shown;
+use super::clock::TimeOfDay;
 
 /// The characters that separate the parts of a line. Text copied from a browser contains no-break spaces.
 pub(crate) const BLANKS: [char; 3] = [' ', '\t', '\u{a0}'];
 
 /// The date and time of day found in a line. Either may be missing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Stamp {
+pub(crate) struct LineTimestamp {
     pub(crate) day: Option<Day>,
-    pub(crate) clock: Option<Shown>,
+    pub(crate) time_of_day: Option<TimeOfDay>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Day {
     Date(Date),
     /// A date without a year, as HexChat writes it.
-    OfYear {
+    WithoutYear {
         month: i8,
         day: i8,
     },
@@ -27,7 +27,7 @@ pub(crate) enum Day {
 /// Splits a line into its leading timestamp and the rest, which keeps its leading space or tab.
 ///
 /// Accepts `14:03` and `[14:03]`, optionally with seconds and with a date in front (`2025-11-03` or `Nov 03`).
-pub(crate) fn split(line: &str) -> Option<(Stamp, &str)> {
+pub(crate) fn split(line: &str) -> Option<(LineTimestamp, &str)> {
     if let Some(inside) = line.strip_prefix('[') {
         let (stamp, rest) = day_and_clock(inside)?;
         return Some((stamp, rest.strip_prefix(']')?));
@@ -36,11 +36,17 @@ pub(crate) fn split(line: &str) -> Option<(Stamp, &str)> {
     rest.starts_with(BLANKS).then_some((stamp, rest))
 }
 
-fn day_and_clock(text: &str) -> Option<(Stamp, &str)> {
-    let (day, rest) = iso_day(text).or_else(|| day_of_year(text)).unzip();
-    let (clock, rest) = clock(rest.unwrap_or(text))?;
+fn day_and_clock(text: &str) -> Option<(LineTimestamp, &str)> {
+    let (day, rest) = iso_day(text).or_else(|| month_and_day(text)).unzip();
+    let (clock, rest) = time_of_day(rest.unwrap_or(text))?;
     let clock = Some(clock);
-    Some((Stamp { day, clock }, rest))
+    Some((
+        LineTimestamp {
+            day,
+            time_of_day: clock,
+        },
+        rest,
+    ))
 }
 
 /// Parses a leading `2025-11-03 ` or `2025-11-03T`, and returns the rest too.
@@ -61,15 +67,17 @@ pub(crate) fn iso_date(text: &str) -> Option<Date> {
 }
 
 /// Parses a leading `Nov 03 `, whose day may be padded with a space instead of a zero, and returns the rest too.
-fn day_of_year(text: &str) -> Option<(Day, &str)> {
+fn month_and_day(text: &str) -> Option<(Day, &str)> {
     let (name, rest) = text.split_once(' ')?;
     let (day, rest) = rest.trim_start_matches(' ').split_once(' ')?;
     let (month, day) = (month(name)?, day.parse().ok()?);
-    (1..=31).contains(&day).then_some((Day::OfYear { month, day }, rest))
+    (1..=31)
+        .contains(&day)
+        .then_some((Day::WithoutYear { month, day }, rest))
 }
 
 /// Parses a leading `14:03` or `14:03:11` as seconds since midnight. Skips fractional seconds and a trailing `Z`.
-fn clock(text: &str) -> Option<(Shown, &str)> {
+fn time_of_day(text: &str) -> Option<(TimeOfDay, &str)> {
     let (hours, rest) = two_digits(text)?;
     let (minutes, rest) = two_digits(rest.strip_prefix(':')?)?;
     let (seconds, rest) = match rest.strip_prefix(':') {
@@ -95,10 +103,10 @@ fn two_digits(text: &str) -> Option<(u32, &str)> {
 }
 
 /// Parses a date in the style of `ctime`, with or without a time of day: `Mon Nov  3 09:00:12 2025`.
-pub(crate) fn in_words(text: &str) -> Stamp {
+pub(crate) fn parse_ctime(text: &str) -> LineTimestamp {
     let (mut month_seen, mut day, mut year, mut shown) = (None, None, None, None);
     for word in text.split_whitespace() {
-        if let Some((clock, "")) = clock(word) {
+        if let Some((clock, "")) = time_of_day(word) {
             shown = Some(clock);
         } else if let Ok(number) = word.parse::<i16>() {
             if word.len() == 4 {
@@ -113,9 +121,9 @@ pub(crate) fn in_words(text: &str) -> Stamp {
     }
     let date = year.zip(month_seen).zip(day);
     let date = date.and_then(|((year, month), day)| Date::new(year, month, day).ok());
-    Stamp {
+    LineTimestamp {
         day: date.map(Day::Date),
-        clock: if date.is_some() { shown } else { None },
+        time_of_day: if date.is_some() { shown } else { None },
     }
 }
 
@@ -157,7 +165,7 @@ mod tests {
     #[test]
     fn stamps_of_all_programs() {
         let clock = Some(14 * 3600 + 3 * 60);
-        let (day, of_year) = (date("2024-02-29"), Some(Day::OfYear { month: 2, day: 9 }));
+        let (day, of_year) = (date("2024-02-29"), Some(Day::WithoutYear { month: 2, day: 9 }));
         for (line, day, clock) in [
             ("[14:03] x", None, clock),
             ("14:03 x", None, clock),
@@ -167,7 +175,17 @@ mod tests {
             ("Feb 09 14:03:00 x", of_year, clock),
             ("févr.  9 14:03:00 x", of_year, clock),
         ] {
-            assert_eq!(split(line), Some((Stamp { day, clock }, " x")), "{line}");
+            assert_eq!(
+                split(line),
+                Some((
+                    LineTimestamp {
+                        day,
+                        time_of_day: clock
+                    },
+                    " x"
+                )),
+                "{line}"
+            );
         }
         for line in [
             "",
@@ -199,7 +217,14 @@ mod tests {
             ("Fri Feb 30 09:00:01 2024", None, None),
             ("", None, None),
         ] {
-            assert_eq!(in_words(text), Stamp { day, clock }, "{text}");
+            assert_eq!(
+                parse_ctime(text),
+                LineTimestamp {
+                    day,
+                    time_of_day: clock
+                },
+                "{text}"
+            );
         }
     }
 }

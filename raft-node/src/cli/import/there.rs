@@ -10,55 +10,55 @@ use super::nick::user_name;
 
 /// The sender and text parsed from a line. Earlier builds parsed some lines differently, so a line can have several.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Reading<'a> {
+pub(crate) struct ParsedLine<'a> {
     pub(crate) sender: &'a str,
     pub(crate) text: &'a str,
 }
 
 /// The lines of one log that the room already contains. Uses about 50 bytes of memory per line.
 #[derive(Debug, Default)]
-pub(crate) struct There {
-    lines: HashMap<u64, Seen>,
+pub(crate) struct ImportedLines {
+    lines: HashMap<u64, ImportedLine>,
     /// The number and stored message of the last imported line. Earlier builds could import a half-written last line.
     last: Option<(u64, Message)>,
 }
 
 #[derive(Debug)]
-struct Seen {
+struct ImportedLine {
     seq: u64,
     exact: u64,
     rough: u64,
-    trust: Trust,
+    trust: Fidelity,
 }
 
 /// How closely a stored message can be expected to match the line that it was imported from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Trust {
+enum Fidelity {
     Exact,
     /// The line was decoded with the wrong encoding, so only its ASCII characters are reliable.
-    Rough,
+    AsciiOnly,
     /// The message cannot be compared: it was edited or redacted, or UTF-16 was decoded as UTF-8.
-    Nothing,
+    Unusable,
 }
 
-impl There {
+impl ImportedLines {
     /// Records that `message` was imported from `line`. Callers add messages from newest to oldest.
     pub(crate) fn add(&mut self, line: u64, message: &Message) {
         let text = message.text.as_deref().unwrap_or_default();
         // Normalise the name, because earlier builds kept invisible characters in it.
         let sender = user_name(&message.sender);
-        let reading = Reading { sender: &sender, text };
+        let reading = ParsedLine { sender: &sender, text };
         let changed = message.edited_at.is_some() || message.text.is_none();
-        let seen = Seen {
+        let seen = ImportedLine {
             seq: message.seq,
-            exact: exact(reading),
-            rough: rough(reading),
+            exact: exact_hash(reading),
+            rough: ascii_hash(reading),
             trust: if changed || text.contains('\0') {
-                Trust::Nothing
+                Fidelity::Unusable
             } else if is_damaged(reading) {
-                Trust::Rough
+                Fidelity::AsciiOnly
             } else {
-                Trust::Exact
+                Fidelity::Exact
             },
         };
         self.lines.insert(line, seen);
@@ -83,23 +83,23 @@ impl There {
 
     /// Checks that the message stored for `line`, if any, matches one of `readings`. Returns the message's seq as the
     /// error if it does not.
-    pub(crate) fn compare(&self, line: u64, readings: &[Reading<'_>]) -> Result<(), u64> {
+    pub(crate) fn compare(&self, line: u64, readings: &[ParsedLine<'_>]) -> Result<(), u64> {
         let Some(seen) = self.lines.get(&line) else {
             return Ok(());
         };
-        let same = |reading: &Reading<'_>| {
-            exact(*reading) == seen.exact
-                || (seen.trust == Trust::Rough || is_damaged(*reading)) && rough(*reading) == seen.rough
-                || self.is_half(line, *reading)
+        let same = |reading: &ParsedLine<'_>| {
+            exact_hash(*reading) == seen.exact
+                || (seen.trust == Fidelity::AsciiOnly || is_damaged(*reading)) && ascii_hash(*reading) == seen.rough
+                || self.is_partial_last_line(line, *reading)
         };
-        if seen.trust == Trust::Nothing || readings.iter().any(same) {
+        if seen.trust == Fidelity::Unusable || readings.iter().any(same) {
             Ok(())
         } else {
             Err(seen.seq)
         }
     }
 
-    fn is_half(&self, line: u64, reading: Reading<'_>) -> bool {
+    fn is_partial_last_line(&self, line: u64, reading: ParsedLine<'_>) -> bool {
         self.last.as_ref().is_some_and(|(last, message)| {
             let half = message.text.as_deref().unwrap_or_default();
             *last == line && message.sender == reading.sender && reading.text.starts_with(half)
@@ -107,14 +107,14 @@ impl There {
     }
 }
 
-fn exact(reading: Reading<'_>) -> u64 {
+fn exact_hash(reading: ParsedLine<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
     (reading.sender, reading.text).hash(&mut hasher);
     hasher.finish()
 }
 
 /// Hashes only the visible ASCII characters, which are the same in every encoding.
-fn rough(reading: Reading<'_>) -> u64 {
+fn ascii_hash(reading: ParsedLine<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
     for text in [reading.sender, reading.text] {
         let common = text.bytes().filter(u8::is_ascii_graphic);
@@ -125,7 +125,7 @@ fn rough(reading: Reading<'_>) -> u64 {
 }
 
 /// Returns whether decoding replaced invalid bytes or left a byte order mark in the text.
-fn is_damaged(reading: Reading<'_>) -> bool {
+fn is_damaged(reading: ParsedLine<'_>) -> bool {
     [reading.sender, reading.text]
         .iter()
         .any(|text| text.contains([char::REPLACEMENT_CHARACTER, '\u{feff}']))
@@ -159,10 +159,10 @@ mod tests {
 
     /// Returns whether `message` matches a line with this sender and text, when it is not the last imported line.
     fn is_line(message: &Message, sender: &str, text: &str) -> bool {
-        let mut there = There::default();
+        let mut there = ImportedLines::default();
         there.add(2, &self::message("kim", Some("later")));
         there.add(1, message);
-        there.compare(1, &[Reading { sender, text }]).is_ok()
+        there.compare(1, &[ParsedLine { sender, text }]).is_ok()
     }
 
     #[test]
@@ -172,16 +172,16 @@ mod tests {
         assert!(!is_line(&kim, "kim", "high tide."));
         assert!(!is_line(&kim, "lee", "high tide"));
         assert!(!is_line(&message("kim", Some("茶")), "kim", "水"));
-        assert_eq!(There::default().compare(1, &[]), Ok(()), "nothing is there");
+        assert_eq!(ImportedLines::default().compare(1, &[]), Ok(()), "nothing is there");
     }
 
     #[test]
-    fn a_name_that_had_characters_which_nobody_sees_is_the_same() {
+    fn invisible_characters_in_a_name_are_ignored() {
         assert!(is_line(&message("k\u{200b}im", Some("high tide")), "kim", "high tide"));
     }
 
     #[test]
-    fn a_message_that_was_changed_since_is_the_line() {
+    fn an_edited_or_redacted_message_still_matches() {
         let redacted = message("kim", None);
         let edited = Message {
             edited_at: Some("2024-03-01T07:15:00.000Z".into()),
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_was_read_in_another_encoding_is_the_line() {
+    fn a_line_decoded_with_another_encoding_still_matches() {
         let wrong = message("zo\u{fffd}", Some("caf\u{fffd} open"));
         assert!(is_line(&wrong, "zoë", "café open"));
         assert!(!is_line(&wrong, "zoë", "café closed"));
@@ -217,9 +217,9 @@ mod tests {
     fn only_the_last_line_may_have_been_half_written() {
         let half = message("kim", Some("high ti"));
         assert!(!is_line(&half, "kim", "high tide"));
-        let mut there = There::default();
+        let mut there = ImportedLines::default();
         there.add(1, &half);
-        let compare = |sender, text| there.compare(1, &[Reading { sender, text }]);
+        let compare = |sender, text| there.compare(1, &[ParsedLine { sender, text }]);
         assert_eq!(compare("kim", "high tide"), Ok(()));
         assert_eq!(compare("lee", "high tide"), Err(7));
         assert_eq!(compare("kim", "low tide"), Err(7));

@@ -38,7 +38,9 @@ impl Threads {
                 return Err(format!("line {n} has a value that is not a line number"));
             };
             if parent > answer {
-                return Err(format!("line {n}: line {answer} cannot reply to the later line {parent}"));
+                return Err(format!(
+                    "line {n}: line {answer} cannot reply to the later line {parent}"
+                ));
             }
             if answer >= lines {
                 return Err(format!(
@@ -64,7 +66,7 @@ impl Threads {
     }
 
     /// Returns the root line of the thread that `line` replies in, or `None` if it is not a reply.
-    pub(crate) fn of(&self, line: u64) -> Option<u64> {
+    pub(crate) fn root_of(&self, line: u64) -> Option<u64> {
         self.0.get(&line).copied()
     }
 }
@@ -81,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leads_back_to_a_line_is_its_thread() {
+    fn indirect_replies_belong_to_the_root_line() {
         // Line 4 starts a conversation. Line 3 replies to 0, and line 5 replies to both 3 and 4.
         assert_eq!(parse("0 3 -\n4 4 -\n4 5 -\n3 5 -\n5 9 -\n"), [(4, 1), (6, 1), (10, 1)]);
         assert_eq!(parse("\u{feff}0 1 -\r\n\r\n  1 2\r\n"), [(2, 1), (3, 1)]);
@@ -89,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn errors_name_the_problem() {
         for (text, why) in [
             ("0 1 -\n0 1 2 3\n", "line 2 is malformed"),
             ("a 1 -", "line 1 has a value that is not"),

@@ -6,10 +6,10 @@ use quorate_client::wire::{AcquireLock, LockHolder, LockMode};
 use quorate_client::{Client, Error};
 use serde_json::Value;
 
-use super::show::more;
+use super::show::and_more;
 use super::{default_owner, ms, parse_json, parse_ttl, parse_wait};
 use crate::cli::exit::Failure;
-use crate::cli::output::{Output, visible_name};
+use crate::cli::output::{Output, escape_name};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -26,7 +26,7 @@ The lock expires after its ttl (time to live) unless you renew it. To run a comm
 pub(crate) struct Acquire {
     lock: String,
     #[command(flatten)]
-    pub(super) terms: Terms,
+    pub(super) terms: LockOptions,
     /// How long to wait if the lock is held, up to 60m; 0 means do not wait. Waiters are served in order of arrival
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_wait)]
     wait: Duration,
@@ -34,7 +34,7 @@ pub(crate) struct Acquire {
 
 /// The options shared by `lock acquire` and `lock run`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Terms {
+pub(crate) struct LockOptions {
     /// Label that shows others who holds the lock [default: user@host:pid]
     #[arg(long, value_name = "OWNER")]
     owner: Option<String>,
@@ -49,8 +49,8 @@ pub(crate) struct Terms {
     shared: bool,
 }
 
-impl Terms {
-    pub(super) fn wanted(&self, wait: Duration) -> AcquireLock {
+impl LockOptions {
+    pub(super) fn to_request(&self, wait: Duration) -> AcquireLock {
         AcquireLock {
             owner: self.owner.clone().unwrap_or_else(default_owner),
             ttl_ms: ms(self.ttl),
@@ -63,10 +63,10 @@ impl Terms {
 
 impl Acquire {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
-        let wanted = self.terms.wanted(self.wait);
+        let wanted = self.terms.to_request(self.wait);
         match client.acquire_lock(&self.lock, &wanted).await {
             Ok(held) => output.value(&held, || held.token.to_string()),
-            Err(error) => Err(held_by(client, &self.lock, error).await),
+            Err(error) => Err(explain_refusal(client, &self.lock, error).await),
         }
     }
 }
@@ -75,10 +75,10 @@ impl Acquire {
 const HOLDERS_NAMED: usize = 3;
 
 /// Converts `error` into a failure. If the lock is held, adds its current holders when they can be fetched.
-pub(super) async fn held_by(client: &Client, lock: &str, error: Error) -> Failure {
+pub(super) async fn explain_refusal(client: &Client, lock: &str, error: Error) -> Failure {
     if error.code() == Some("lock_lost") {
         let hint = "the lock acquired with this idempotency key has ended: try again with a new key".to_owned();
-        return Failure::from(error).midway(hint);
+        return Failure::from(error).with_hint(hint);
     }
     if error.code() != Some("lock_held") {
         return error.into();
@@ -86,24 +86,24 @@ pub(super) async fn held_by(client: &Client, lock: &str, error: Error) -> Failur
     let failure = Failure::from(error);
     match client.lock_status(lock).await {
         Ok(seen) => {
-            let mut holders: Vec<String> = seen.holders.iter().take(HOLDERS_NAMED).map(in_words).collect();
-            holders.extend(more(seen.holder_count, holders.len()));
+            let mut holders: Vec<String> = seen.holders.iter().take(HOLDERS_NAMED).map(describe_holder).collect();
+            holders.extend(and_more(seen.holder_count, holders.len()));
             let who = if holders.is_empty() {
                 "it has become free since".to_owned()
             } else {
                 format!("by {}", holders.join(", "))
             };
-            failure.midway(format!("{who}; waiting: {}", seen.waiters))
+            failure.with_hint(format!("{who}; waiting: {}", seen.waiters))
         }
         Err(_) => failure,
     }
 }
 
-fn in_words(holder: &LockHolder) -> String {
+fn describe_holder(holder: &LockHolder) -> String {
     let seconds = Duration::from_millis(holder.expires_in_ms).as_secs_f64();
     format!(
         "{} with token {}, {seconds:.1} s of its ttl left",
-        visible_name(&holder.owner),
+        escape_name(&holder.owner),
         holder.token
     )
 }

@@ -3,7 +3,7 @@
 use quorate_client::Client;
 
 use crate::cli::exit::Failure;
-use crate::cli::output::{Output, visible_name};
+use crate::cli::output::{Output, escape_name};
 
 const EXAMPLES: &str = "\
 Example:
@@ -25,7 +25,7 @@ impl Break {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
         client.break_lock(&self.lock, &self.reason).await?;
         output.value(&serde_json::json!({ "broken": self.lock }), || {
-            format!("lock {} broken", visible_name(&self.lock))
+            format!("lock {} broken", escape_name(&self.lock))
         })
     }
 }

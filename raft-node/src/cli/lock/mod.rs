@@ -73,7 +73,7 @@ impl Lock {
             return None;
         }
         let token = session.as_ref()?.parse().ok()?;
-        *session = std::env::var("QUORATE_TOKEN").ok().map(super::root_token::first_of);
+        *session = std::env::var("QUORATE_TOKEN").ok().map(super::root_token::first_token);
         Some(token)
     }
 
@@ -87,8 +87,8 @@ impl Lock {
     ) -> Result<(), Failure> {
         match self {
             Lock::Acquire(acquire) => acquire.run(&client, output).await,
-            Lock::Renew(renew) => renew.run(&client, token_of(token)?, output).await,
-            Lock::Release(release) => release.run(&client, token_of(token)?, output).await,
+            Lock::Renew(renew) => renew.run(&client, require_token(token)?, output).await,
+            Lock::Release(release) => release.run(&client, require_token(token)?, output).await,
             Lock::Show(show) => show.run(&client, output).await,
             Lock::Break(force) => force.run(&client, output).await,
             Lock::Watch(watch) => watch.run(&client, output).await,
@@ -103,7 +103,7 @@ impl Lock {
     }
 }
 
-fn token_of(token: Option<u64>) -> Result<u64, Failure> {
+fn require_token(token: Option<u64>) -> Result<u64, Failure> {
     token.ok_or_else(|| Failure::Usage("--token N is required: the number that `lock acquire` printed".into()))
 }
 

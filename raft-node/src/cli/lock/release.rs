@@ -4,7 +4,7 @@ use quorate_client::Client;
 
 use super::TOKEN_HELP;
 use crate::cli::exit::Failure;
-use crate::cli::output::{Output, visible_name};
+use crate::cli::output::{Output, escape_name};
 
 #[derive(Debug, clap::Args)]
 #[command(override_usage = "quorate lock release [OPTIONS] --token <N> <LOCK>", after_help = TOKEN_HELP)]
@@ -16,7 +16,7 @@ impl Release {
     pub(crate) async fn run(self, client: &Client, token: u64, output: &Output) -> Result<(), Failure> {
         client.release_lock(&self.lock, token).await?;
         output.value(&serde_json::json!({ "released": self.lock }), || {
-            format!("lock {} released", visible_name(&self.lock))
+            format!("lock {} released", escape_name(&self.lock))
         })
     }
 }

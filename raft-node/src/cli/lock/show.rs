@@ -6,7 +6,7 @@ use quorate_client::wire::{LockMode, LockStatus, LockStatusList};
 use crate::cli::exit::Failure;
 use crate::cli::following::{Outage, until_ctrl_c};
 use crate::cli::lists;
-use crate::cli::output::{Output, visible_name};
+use crate::cli::output::{Output, escape_name};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Show {
@@ -32,7 +32,7 @@ fn rows(lock: &LockStatus) -> Vec<Vec<String>> {
         rows.push(vec!["token".to_owned(), holder.token.to_string()]);
         rows.extend(holder.data.iter().map(|data| vec!["data".to_owned(), data.to_string()]));
     }
-    rows.extend(more(lock.holder_count, lock.holders.len()).map(|more| vec![held_by.to_owned(), more]));
+    rows.extend(and_more(lock.holder_count, lock.holders.len()).map(|more| vec![held_by.to_owned(), more]));
     if lock.holders.is_empty() {
         rows.push(vec!["held by".to_owned(), "nobody".to_owned()]);
     }
@@ -45,7 +45,7 @@ fn rows(lock: &LockStatus) -> Vec<Vec<String>> {
         let text = format!("{} for {} ms{shared}", waiter.owner, waiter.waiting_ms);
         rows.push(vec!["waiting".to_owned(), text]);
     }
-    rows.extend(more(lock.waiters, lock.queue.len()).map(|more| vec!["waiting".to_owned(), more]));
+    rows.extend(and_more(lock.waiters, lock.queue.len()).map(|more| vec!["waiting".to_owned(), more]));
     if let Some(broken) = &lock.broken {
         let text = format!("by {} at {}: {}", broken.by, broken.at, broken.reason);
         rows.push(vec!["last broken".to_owned(), text]);
@@ -56,7 +56,7 @@ fn rows(lock: &LockStatus) -> Vec<Vec<String>> {
 }
 
 /// Returns "and N more" for the items of a list that are not shown, or `None` if all are shown.
-pub(super) fn more(all: u64, shown: usize) -> Option<String> {
+pub(super) fn and_more(all: u64, shown: usize) -> Option<String> {
     let hidden = all.saturating_sub(shown as u64);
     (hidden > 0).then(|| format!("and {hidden} more"))
 }
@@ -77,8 +77,8 @@ impl Watch {
         until_ctrl_c(async {
             let mut shown = None;
             loop {
-                if let Some(lock) = outage.outlast(watch.next().await)?
-                    && shown.replace(gist(&lock)) != Some(gist(&lock))
+                if let Some(lock) = outage.tolerate(watch.next().await)?
+                    && shown.replace(change_key(&lock)) != Some(change_key(&lock))
                 {
                     output.value(&lock, || line(&lock))?;
                 }
@@ -89,7 +89,7 @@ impl Watch {
 }
 
 /// Returns the values whose change is worth printing. A renewal or a reconnection does not affect them.
-fn gist(lock: &LockStatus) -> [u64; 3] {
+fn change_key(lock: &LockStatus) -> [u64; 3] {
     [lock.last_token, lock.holder_count, lock.waiters]
 }
 
@@ -99,13 +99,13 @@ fn line(lock: &LockStatus) -> String {
         (Some(holder), LockMode::Exclusive) => format!("held by {} with token {}", holder.owner, holder.token),
         (Some(_), LockMode::Shared) => format!("shared by {}", holders(lock)),
     };
-    visible_name(&format!("rev {}: {state}; waiting: {}", lock.rev, lock.waiters))
+    escape_name(&format!("rev {}: {state}; waiting: {}", lock.rev, lock.waiters))
 }
 
 /// Formats the first holder and the number of other holders.
 fn holders(lock: &LockStatus) -> String {
     let first = lock.holders.first().map(|holder| holder.owner.clone());
-    let words: Vec<String> = first.into_iter().chain(more(lock.holder_count, 1)).collect();
+    let words: Vec<String> = first.into_iter().chain(and_more(lock.holder_count, 1)).collect();
     words.join(" ")
 }
 

@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 use super::{default_owner, parse_json, parse_ttl, parse_wait};
 use crate::cli::exit::Failure;
 use crate::cli::output::{Format, Output};
-use crate::cli::testing::{self, Answer, refusal};
+use crate::cli::testing::{self, FakeResponse, refusal};
 use crate::cli::{Cli, Command};
 
 /// Runs a command line, and returns its result and the requests that it sent.
-async fn run(line: &str, answer: fn(&str, &str) -> Answer) -> (Result<(), Failure>, Vec<String>) {
+async fn run(line: &str, answer: fn(&str, &str) -> FakeResponse) -> (Result<(), Failure>, Vec<String>) {
     let asked = Arc::new(Mutex::new(Vec::new()));
     let log = asked.clone();
     let url = testing::serve(move |method, path, body| {
@@ -29,7 +29,10 @@ async fn run(line: &str, answer: fn(&str, &str) -> Answer) -> (Result<(), Failur
         panic!("not a lock command: {line}");
     };
     let token = lock.take_token(&mut cli.global.token);
-    assert_eq!(cli.global.token, None, "the lock token must not be sent as a session token");
+    assert_eq!(
+        cli.global.token, None,
+        "the lock token must not be sent as a session token"
+    );
     let client = cli.global.client(Duration::from_secs(5)).expect("good flags");
     let ended = lock.run(client, token, false, &Output::new(Format::Json)).await;
     let asked = asked.lock().expect("no test panics while holding it").clone();
@@ -41,7 +44,7 @@ fn held() -> Value {
 }
 
 #[tokio::test]
-async fn each_command_asks_what_its_line_says() {
+async fn each_command_sends_the_expected_request() {
     let line = "lock acquire deploy --owner ann --ttl 1m --wait 2.5 --data {\"a\":1}";
     let (ended, asked) = run(line, |_, _| Some((200, held()))).await;
     ended.expect("it is granted");
@@ -62,7 +65,7 @@ async fn each_command_asks_what_its_line_says() {
 }
 
 #[tokio::test]
-async fn without_a_locks_token_nothing_is_asked() {
+async fn no_request_is_sent_without_a_lock_token() {
     for line in ["lock renew deploy", "lock release deploy"] {
         let (ended, asked) = run(line, |_, _| Some((200, held()))).await;
         assert!(matches!(ended, Err(Failure::Usage(_))), "{line}: {ended:?}");
@@ -71,7 +74,7 @@ async fn without_a_locks_token_nothing_is_asked() {
 }
 
 #[tokio::test]
-async fn who_is_refused_hears_who_holds_the_lock() {
+async fn a_refusal_names_the_holder() {
     let (ended, _) = run("lock acquire deploy --owner bob", |method, _| {
         Some(match method {
             "PUT" => refusal(409, "lock_held"),
@@ -83,7 +86,7 @@ async fn who_is_refused_hears_who_holds_the_lock() {
         })
     })
     .await;
-    let Err(Failure::Midway { failure, hint }) = ended else {
+    let Err(Failure::WithHint { failure, hint }) = ended else {
         panic!("{ended:?}");
     };
     assert!(matches!(*failure, Failure::Client(ref error) if error.code() == Some("lock_held")));
@@ -91,7 +94,7 @@ async fn who_is_refused_hears_who_holds_the_lock() {
 }
 
 #[tokio::test]
-async fn a_grant_that_is_over_is_none_also_under_the_callers_key() {
+async fn an_expired_grant_replayed_by_idempotency_key_is_refused() {
     let line = "lock acquire deploy --owner ann --idempotency-key k";
     let (ended, asked) = run(line, |method, _| {
         Some(match method {
@@ -104,7 +107,7 @@ async fn a_grant_that_is_over_is_none_also_under_the_callers_key() {
         })
     })
     .await;
-    let Err(Failure::Midway { failure, hint }) = ended else {
+    let Err(Failure::WithHint { failure, hint }) = ended else {
         panic!("{ended:?}");
     };
     assert!(matches!(*failure, Failure::Client(ref error) if error.code() == Some("lock_lost")));
@@ -113,7 +116,7 @@ async fn a_grant_that_is_over_is_none_also_under_the_callers_key() {
 }
 
 #[test]
-fn lines_that_cannot_be_meant() {
+fn invalid_command_lines_are_refused() {
     for line in [
         "lock acquire",
         "lock acquire deploy --ttl 50ms",
@@ -135,7 +138,7 @@ fn lines_that_cannot_be_meant() {
 }
 
 #[test]
-fn times_and_data_have_the_contracts_bounds() {
+fn times_and_data_follow_the_api_limits() {
     assert_eq!(parse_ttl("100ms"), Ok(Duration::from_millis(100)));
     assert_eq!(parse_ttl("60m"), Ok(Duration::from_secs(3600)));
     assert!(parse_ttl("99ms").is_err() && parse_ttl("0").is_err());
@@ -145,7 +148,7 @@ fn times_and_data_have_the_contracts_bounds() {
 }
 
 #[test]
-fn the_owner_is_found_by_people() {
+fn the_default_owner_names_user_host_and_pid() {
     let owner = default_owner();
     assert!(owner.ends_with(&format!(":{}", std::process::id())), "{owner}");
     assert!(owner.contains('@'));

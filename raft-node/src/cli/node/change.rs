@@ -3,7 +3,7 @@
 use quorate_client::wire::{Change, ChangeKind, ChangeStep};
 
 /// Returns a text such as `add node 4: catching up (applied 3 of 9 entries)`.
-pub(crate) fn in_words(change: &Change) -> String {
+pub(crate) fn describe_change(change: &Change) -> String {
     let what = match (change.kind, change.replaces) {
         (ChangeKind::Add, _) => format!("add node {}", change.node),
         (ChangeKind::Remove, _) => format!("remove node {}", change.node),

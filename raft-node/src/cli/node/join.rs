@@ -9,7 +9,7 @@ use quorate_api::address;
 use quorate_client::wire::{Change, ChangeKind, ChangeStep, NewNode};
 use quorate_client::{Client, Error};
 
-use super::change::in_words;
+use super::change::describe_change;
 use super::progress::Progress;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
@@ -17,11 +17,11 @@ use crate::cli::output::Output;
 /// The default time to wait. It is long, because the new node may need a whole snapshot.
 const TIMEOUT: Duration = Duration::from_secs(600);
 /// The time-out of one request to the cluster, including failover and retries. Waiting continues after it expires.
-const LOOK: Duration = Duration::from_secs(10);
+const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time-out of one attempt at one node.
-const ATTEMPT: Duration = Duration::from_secs(5);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay between two polls.
-const PAUSE: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The addresses of the new node, and whether to wait for it.
 #[derive(Debug, clap::Args)]
@@ -71,14 +71,14 @@ impl Join {
                 change = wait(client, &node, deadline, &mut progress) => change?,
                 interrupted = tokio::signal::ctrl_c() => {
                     interrupted.map_err(Failure::local)?;
-                    return Err(Failure::Unsettled(format!("interrupted; {}", goes_on(&node))));
+                    return Err(Failure::OutcomeUnknown(format!("interrupted; {}", resume_hint(&node))));
                 }
             }
         };
         output.value(&change, || match (change.step, replaces) {
             (ChangeStep::Done, None) => format!("node {id} is a voter"),
             (ChangeStep::Done, Some(old)) => format!("node {id} is a voter in the place of node {old}"),
-            _ => in_words(&change),
+            _ => describe_change(&change),
         })
     }
 }
@@ -97,27 +97,27 @@ pub(super) async fn wait(
     loop {
         let heard = match shown.take() {
             Some(change) => Ok(change),
-            None => in_time(client, deadline).add_node(node).await,
+            None => client_with_deadline(client, deadline).add_node(node).await,
         };
         // `late` is the failure to return if there is no time left for another poll.
         let (begun, late) = match heard {
             Ok(change) => {
-                let words = in_words(&change);
-                progress.say(&words);
+                let words = describe_change(&change);
+                progress.report(&words);
                 match change.step {
                     ChangeStep::Done => return Ok(change),
                     ChangeStep::Failed => return Err(Failure::conflict(words)),
                     ChangeStep::Contacting | ChangeStep::CatchingUp | ChangeStep::Promoting => {}
                 }
                 may_go_on = true;
-                let late = format!("not done in time: {words}; {}", goes_on(node));
-                (true, Failure::Unsettled(late))
+                let late = format!("not done in time: {words}; {}", resume_hint(node));
+                (true, Failure::OutcomeUnknown(late))
             }
             Err(error @ (Error::Unavailable { .. } | Error::OutcomeUnknown { .. })) => {
-                progress.say(&format!("{error}; still trying"));
+                progress.report(&format!("{error}; still trying"));
                 may_go_on |= error.outcome_unknown();
                 let late = if may_go_on {
-                    Failure::Unsettled(format!("{error}; {}", goes_on(node)))
+                    Failure::OutcomeUnknown(format!("{error}; {}", resume_hint(node)))
                 } else {
                     error.into()
                 };
@@ -125,21 +125,21 @@ pub(super) async fn wait(
             }
             Err(error) => return Err(error.into()),
         };
-        if Instant::now() + PAUSE >= deadline {
+        if Instant::now() + POLL_INTERVAL >= deadline {
             return Err(late);
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         if begun {
-            let cluster = in_time(client, deadline).cluster().await;
+            let cluster = client_with_deadline(client, deadline).cluster().await;
             shown = cluster.ok().and_then(|cluster| find(cluster.changes, node));
         }
     }
 }
 
 /// Returns a client whose requests time out no later than `deadline`.
-fn in_time(client: &Client, deadline: Instant) -> Client {
+fn client_with_deadline(client: &Client, deadline: Instant) -> Client {
     let left = deadline.saturating_duration_since(Instant::now());
-    client.with_times(left.min(LOOK), ATTEMPT)
+    client.with_times(left.min(POLL_TIMEOUT), ATTEMPT_TIMEOUT)
 }
 
 /// Finds the change that adds `node`. Earlier attempts may be listed too, so a change in progress is preferred to a
@@ -157,7 +157,7 @@ fn find(changes: Vec<Change>, node: &NewNode) -> Option<Change> {
         })
 }
 
-fn goes_on(node: &NewNode) -> String {
+fn resume_hint(node: &NewNode) -> String {
     format!(
         "a change that has started continues in the cluster: see `quorate status`, or repeat this command to wait for \
          node {} again",

@@ -15,7 +15,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use quorate_client::Client;
 
-pub(crate) use change::in_words;
+pub(crate) use change::describe_change;
 pub(crate) use list::table;
 
 use super::exit::Failure;

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::cli::output::{Format, visible};
+use crate::cli::output::{Format, escape_text};
 
 /// The minimum time between two progress lines when standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(3);
 /// The time between two frames of the spinner.
-const TURN: Duration = Duration::from_millis(100);
+const SPINNER_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) enum Progress {
     Nothing,
@@ -30,12 +30,12 @@ impl Progress {
         let style =
             ProgressStyle::with_template("{spinner} {elapsed}  {wide_msg}").expect("the template is well-formed");
         let spinner = ProgressBar::new_spinner().with_style(style);
-        spinner.enable_steady_tick(TURN);
+        spinner.enable_steady_tick(SPINNER_INTERVAL);
         Self::Spinner(spinner)
     }
 
-    pub(super) fn say(&mut self, words: &str) {
-        let words = visible(words);
+    pub(super) fn report(&mut self, words: &str) {
+        let words = escape_text(words);
         match self {
             Self::Nothing => {}
             Self::Spinner(spinner) => spinner.set_message(words),

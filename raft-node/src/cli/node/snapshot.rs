@@ -25,7 +25,7 @@ pub(crate) struct Snapshot {
 
 /// The result of the request to one node.
 #[derive(Debug, Serialize)]
-struct Said {
+struct NodeResult {
     node: u64,
     begun: bool,
     /// The reason why the snapshot did not start.
@@ -45,17 +45,17 @@ impl Snapshot {
         }
         let ids = if self.ids.is_empty() { known } else { self.ids };
         let answers = join_all(ids.iter().map(|id| begin(client, *id))).await;
-        let said: Vec<Said> = ids
+        let said: Vec<NodeResult> = ids
             .into_iter()
             .zip(answers)
-            .map(|(node, answer)| Said {
+            .map(|(node, answer)| NodeResult {
                 node,
                 begun: answer.is_ok(),
                 error: answer.err().map(|error| error.to_string()),
             })
             .collect();
         let printed = output.table(&serde_json::json!({ "nodes": said }), &["id", "snapshot"], || {
-            let row = |said: &Said| {
+            let row = |said: &NodeResult| {
                 let how = said.error.clone().unwrap_or_else(|| "begun".to_owned());
                 vec![said.node.to_string(), how]
             };

@@ -13,14 +13,14 @@ use super::join;
 use super::progress::Progress;
 use crate::cli::exit::Failure;
 use crate::cli::output::{Format, Output};
-use crate::cli::testing::{self, Answer, refusal};
+use crate::cli::testing::{self, FakeResponse, refusal};
 use crate::cli::{Cli, Command};
 
 /// The requests received so far, and the queued responses. The last response of each queue is repeated.
 #[derive(Default)]
 struct Script {
     asked: Vec<String>,
-    posts: VecDeque<Answer>,
+    posts: VecDeque<FakeResponse>,
     /// The successive values of `changes` in responses to `GET /v1/cluster`.
     shown: VecDeque<Value>,
 }
@@ -32,7 +32,7 @@ struct Leader {
 }
 
 impl Leader {
-    async fn start(posts: Vec<Answer>, shown: Vec<Value>) -> Self {
+    async fn start(posts: Vec<FakeResponse>, shown: Vec<Value>) -> Self {
         let script = Arc::new(Mutex::new(Script {
             asked: Vec::new(),
             posts: posts.into(),
@@ -111,7 +111,7 @@ fn change(step: &str) -> Value {
     json!({"kind": "replace", "node": 4, "replaces": 1, "step": step, "detail": "d"})
 }
 
-fn accepted(step: &str) -> Answer {
+fn accepted(step: &str) -> FakeResponse {
     Some((202, change(step)))
 }
 
@@ -137,7 +137,7 @@ async fn the_wait_ends_when_the_change_is_done() {
 }
 
 #[tokio::test]
-async fn a_change_that_nobody_knows_any_more_is_asked_for_again() {
+async fn a_change_unknown_to_the_leader_is_requested_again() {
     let other = json!({"kind": "add", "node": 5, "step": "done", "detail": ""});
     let posts = vec![
         accepted("contacting"),
@@ -155,7 +155,7 @@ async fn a_change_that_fails_or_is_refused_ends_the_wait() {
     let leader = Leader::start(vec![accepted("contacting")], vec![json!([change("failed")])]).await;
     let failure = leader.wait(SOON).await.expect_err("it failed");
     assert!(
-        matches!(&failure, Failure::No(409, "conflict", why) if why.contains("failed (d)")),
+        matches!(&failure, Failure::Detected(409, "conflict", why) if why.contains("failed (d)")),
         "{failure:?}"
     );
     let leader = Leader::start(vec![Some(refusal(422, "invalid"))], Vec::new()).await;
@@ -168,14 +168,14 @@ async fn a_change_that_fails_or_is_refused_ends_the_wait() {
 }
 
 #[tokio::test]
-async fn out_of_time_it_says_whether_the_change_may_go_on() {
+async fn a_timeout_reports_whether_the_change_may_continue() {
     let short = Duration::from_millis(700);
-    let unsettled = |failure: &Failure| matches!(failure, Failure::Unsettled(why) if why.contains("node 4 again"));
+    let unsettled = |failure: &Failure| matches!(failure, Failure::OutcomeUnknown(why) if why.contains("node 4 again"));
     let leader = Leader::start(vec![accepted("contacting")], vec![json!([change("catching_up")])]).await;
     let failure = leader.wait(short).await.expect_err("not in time");
     assert!(unsettled(&failure), "{failure:?}");
     assert!(
-        matches!(&failure, Failure::Unsettled(why) if why.contains("catching up")),
+        matches!(&failure, Failure::OutcomeUnknown(why) if why.contains("catching up")),
         "{failure:?}"
     );
 
@@ -195,7 +195,7 @@ async fn out_of_time_it_says_whether_the_change_may_go_on() {
 }
 
 #[tokio::test]
-async fn each_command_asks_for_what_its_line_says() {
+async fn each_command_sends_the_expected_request() {
     for (line, answer, asked) in [
         (
             "node add 4 --client-url http://h:1 --peer-addr h:2 --no-wait",
@@ -234,13 +234,13 @@ async fn a_snapshot_is_asked_of_each_node_itself() {
     assert_eq!(leader.asked(), ["GET /v1/cluster ", "POST /v1/cluster/snapshot "]);
     let failure = leader.run("node snapshot").await.expect_err("one is dead");
     assert!(
-        matches!(&failure, Failure::No(503, "unavailable", why) if why.starts_with("node 2: ")),
+        matches!(&failure, Failure::Detected(503, "unavailable", why) if why.starts_with("node 2: ")),
         "{failure:?}"
     );
     let posts = leader.asked().iter().filter(|asked| asked.starts_with("POST")).count();
     assert_eq!(posts, 2, "node 1 started a snapshot both times");
     let failure = leader.run("node snapshot 1 9").await.expect_err("no such node");
-    assert!(matches!(&failure, Failure::No(404, ..)), "{failure:?}");
+    assert!(matches!(&failure, Failure::Detected(404, ..)), "{failure:?}");
 }
 
 #[tokio::test]
@@ -261,16 +261,16 @@ async fn a_snapshot_reaches_each_node_when_a_balancer_first_picks_the_same_one_a
 }
 
 #[tokio::test]
-async fn a_snapshot_of_no_node_is_no_success() {
+async fn a_snapshot_fails_if_no_nodes_are_known() {
     let mut empty = cluster(json!([]));
     empty["nodes"] = json!([]);
     let url = testing::serve(move |_, _, _| Some((200, empty.clone()))).await;
     let failure = run_at(&url, "node snapshot").await.expect_err("nothing has begun");
-    assert!(matches!(&failure, Failure::No(503, ..)), "{failure:?}");
+    assert!(matches!(&failure, Failure::Detected(503, ..)), "{failure:?}");
 }
 
 #[test]
-fn lines_that_cannot_be_meant_are_refused_before_anything_is_asked() {
+fn invalid_command_lines_are_refused() {
     for line in [
         "node",
         "node add",
@@ -309,7 +309,7 @@ fn lines_that_cannot_be_meant_are_refused_before_anything_is_asked() {
 }
 
 #[tokio::test]
-async fn a_node_does_not_take_its_own_place() {
+async fn a_node_cannot_replace_itself() {
     let leader = Leader::start(vec![accepted("done")], Vec::new()).await;
     let line = "node replace 4 4 --client-url http://h:1 --peer-addr h:2";
     assert!(matches!(leader.run(line).await, Err(Failure::Usage(_))));

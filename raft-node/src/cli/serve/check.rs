@@ -10,7 +10,7 @@ use raft_node::config::Config;
 use serde::Serialize;
 
 use crate::cli::exit::Failure;
-use crate::cli::output::{Output, visible};
+use crate::cli::output::{Output, escape_text};
 
 /// The results of the check. Each text names the setting, the problem, and how to fix it.
 #[derive(Debug, Default, Serialize)]
@@ -32,7 +32,7 @@ impl Findings {
     }
 
     /// Returns the value of `result`, or records its error under `setting` and returns `None`.
-    fn note<T>(&mut self, setting: &str, result: Result<T, String>) -> Option<T> {
+    fn record_error<T>(&mut self, setting: &str, result: Result<T, String>) -> Option<T> {
         result.map_err(|why| self.error(format!("{setting}: {why}"))).ok()
     }
 }
@@ -45,11 +45,14 @@ pub(super) fn run(config: &Config, advice: Vec<String>, output: &Output) -> Resu
     certificates::check(config, &mut findings);
 
     let printed = output.value(&findings, || {
-        let errors = findings.errors.iter().map(|text| format!("error: {}", visible(text)));
+        let errors = findings
+            .errors
+            .iter()
+            .map(|text| format!("error: {}", escape_text(text)));
         let warnings = findings
             .warnings
             .iter()
-            .map(|text| format!("warning: {}", visible(text)));
+            .map(|text| format!("warning: {}", escape_text(text)));
         let verdict = findings.errors.is_empty().then(|| match findings.running {
             true => format!(
                 "node {} is running, and would start again with these settings",
@@ -62,7 +65,7 @@ pub(super) fn run(config: &Config, advice: Vec<String>, output: &Output) -> Resu
     // Errors take priority over a failure to print, so that a closed pipe (`| head`) cannot cause exit code 0.
     match findings.errors.len() {
         0 => printed,
-        count => Err(Failure::No(
+        count => Err(Failure::Detected(
             422,
             "invalid",
             format!(

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_keeps_the_old_text_and_the_file_its_mode_and_its_link() -> anyhow::Result<()> {
+    fn replacing_is_atomic_and_preserves_mode_and_symlink() -> anyhow::Result<()> {
         let dir = tempfile::tempdir()?;
         let (file, link) = (dir.path().join("a.cfg"), dir.path().join("link.cfg"));
         assert!(replace(&file, "old")?);

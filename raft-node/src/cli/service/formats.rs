@@ -16,7 +16,7 @@ pub(super) struct Target<'a> {
     instance: &'a Instance,
     address: String,
     /// Whether the host is a DNS name, which may fail to resolve.
-    named: bool,
+    is_host_name: bool,
 }
 
 impl<'a> Target<'a> {
@@ -30,7 +30,7 @@ impl<'a> Target<'a> {
             return plain.then_some(Self {
                 instance,
                 address,
-                named: false,
+                is_host_name: false,
             });
         }
         let (host, digits) = instance.address.split_once(':')?;
@@ -41,7 +41,7 @@ impl<'a> Target<'a> {
         is_host_name(host).then(|| Self {
             instance,
             address: format!("{host}:{port}"),
-            named: true,
+            is_host_name: true,
         })
     }
 }
@@ -69,7 +69,7 @@ pub(super) struct Backend {
 
 impl Backend {
     pub(super) fn new(name: &str, lines: &[String]) -> Result<Self, String> {
-        if name.is_empty() || !name.bytes().all(|byte| byte == b'_' || stands_in_name(byte)) {
+        if name.is_empty() || !name.bytes().all(|byte| byte == b'_' || is_name_byte(byte)) {
             return Err(format!(
                 "{name:?} is not a valid HAProxy backend name: set --backend using only A-Z, a-z, 0-9 and - _ . :"
             ));
@@ -90,7 +90,11 @@ impl Backend {
             .filter(|target| target.instance.health != InstanceHealth::Critical)
         {
             // Without this option, a single name that does not resolve keeps HAProxy from starting.
-            let options = if target.named { " init-addr libc,none" } else { "" };
+            let options = if target.is_host_name {
+                " init-addr libc,none"
+            } else {
+                ""
+            };
             let name = server_name(&target.instance.instance);
             text.push_str(&format!("    server {name} {}{options}\n", target.address));
         }
@@ -98,14 +102,14 @@ impl Backend {
     }
 }
 
-fn stands_in_name(byte: u8) -> bool {
+fn is_name_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-.:".contains(&byte)
 }
 
 /// Escapes an instance name for HAProxy. Disallowed bytes and `_` become `_` and two hex digits. This keeps distinct
 /// names distinct, because HAProxy refuses duplicate server names.
 fn server_name(instance: &str) -> String {
-    let written = |byte: u8| match stands_in_name(byte) {
+    let written = |byte: u8| match is_name_byte(byte) {
         true => char::from(byte).to_string(),
         false => format!("_{byte:02x}"),
     };
@@ -204,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn names_stay_names_and_stay_apart_and_critical_instances_get_no_traffic() {
+    fn names_are_escaped_uniquely_and_critical_instances_are_omitted() {
         let mut instances = [
             instance("a#\n$", "10.0.0.1:80"),
             instance("a_23_0a_24", "b.example:80"),

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::exit::Failure;
 use super::lists;
-use super::output::{Output, visible_name};
+use super::output::{Output, escape_name};
 use super::record::abridged;
 
 const EXAMPLES: &str = "\
@@ -56,7 +56,7 @@ impl Service {
             Service::Deregister { service, instance } => {
                 client.delete_instance(&service, &instance).await?;
                 output.value(&json!({ "service": service, "deleted": instance }), || {
-                    format!("instance {} removed", visible_name(&instance))
+                    format!("instance {} removed", escape_name(&instance))
                 })
             }
             Service::List { limit } => {

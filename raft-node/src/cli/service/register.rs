@@ -8,9 +8,9 @@ use serde_json::json;
 
 use super::shell;
 use crate::cli::exit::Failure;
-use crate::cli::lock::run::RELEASE_WITHIN;
+use crate::cli::lock::run::RELEASE_TIMEOUT;
 use crate::cli::lock::{ms, parse_ttl};
-use crate::cli::output::{Output, visible_name};
+use crate::cli::output::{Output, escape_name};
 use crate::cli::printer::Printer;
 use crate::cli::signals::Signals;
 
@@ -53,12 +53,12 @@ pub(crate) struct Register {
 impl Register {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
         let printer = Printer::start(output);
-        let ended = self.keep(client, &printer).await;
+        let ended = self.keep_registered(client, &printer).await;
         printer.flush().await;
         ended
     }
 
-    async fn keep(&self, client: &Client, printer: &Printer) -> Result<(), Failure> {
+    async fn keep_registered(&self, client: &Client, printer: &Printer) -> Result<(), Failure> {
         let mut signals = Signals::listen().map_err(Failure::local)?;
         let start = async {
             let health = self.health(None, printer).await;
@@ -78,9 +78,9 @@ impl Register {
         tokio::select! {
             _ = signals.next() => {}
             refusal = registration.refused() => return Err(refusal.into()),
-            never = self.attend(&registration, health, printer) => match never {},
+            never = self.monitor_health(&registration, health, printer) => match never {},
         }
-        match tokio::time::timeout(RELEASE_WITHIN, registration.deregister()).await {
+        match tokio::time::timeout(RELEASE_TIMEOUT, registration.deregister()).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => printer.warn(
                 "unavailable",
@@ -99,7 +99,7 @@ impl Register {
     }
 
     /// Runs the health check periodically, and reports each change of health and the start of each outage.
-    async fn attend(
+    async fn monitor_health(
         &self,
         registration: &Registration,
         mut health: InstanceHealth,
@@ -111,7 +111,7 @@ impl Register {
                 let state = json!({ "service": self.service, "instance": self.instance(), "health": health });
                 // Print without waiting, so that blocked output cannot take the instance out of service.
                 let text = format!("{} of {} is {}", self.instance(), self.service, health.as_str());
-                printer.log(move |output| output.value(&state, || visible_name(&text)));
+                printer.log(move |output| output.value(&state, || escape_name(&text)));
             }
             tokio::time::sleep(self.ttl / 3).await;
             health = self.health(Some(health), printer).await;

@@ -12,7 +12,7 @@ use crate::cli::exit::Failure;
 use crate::cli::following::Outage;
 use crate::cli::output::Output;
 use crate::cli::printer::Printer;
-use crate::cli::signals::{Signals, exit_by};
+use crate::cli::signals::{Signals, signal_exit_code};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,11 +29,11 @@ Files are replaced atomically, and only when their content changes. While no nod
 unchanged. An instance whose address is not a plain host and port is skipped with a warning.";
 
 /// The minimum time between updates of the HAProxy file, so that many instances starting at once cause few reloads.
-const ROUND_MIN: Duration = Duration::from_secs(1);
+const UPDATE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The delay before a failed write or reload is retried.
-const AGAIN_AFTER: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A reload that takes longer is killed, and counts as failed.
-const RELOAD_WITHIN: Duration = Duration::from_secs(60);
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -68,7 +68,7 @@ impl Watch {
         let ended = tokio::select! {
             ended = Box::pin(self.follow(client, backend.as_ref(), Outage::new(output), &printer)) => ended,
             // Files are written without an await, so a signal cannot interrupt a write.
-            signal = signals.next() => if self.once { Err(exit_by(signal)) } else { Ok(()) },
+            signal = signals.next() => if self.once { Err(signal_exit_code(signal)) } else { Ok(()) },
         };
         printer.flush().await;
         ended
@@ -103,7 +103,7 @@ impl Watch {
         printer: &Printer,
     ) -> Result<(), Failure> {
         let mut discovery = client.discover(&self.service, false);
-        let mut outlast = |answer| outage.outlast_telling(answer, |text| printer.warn("unavailable", text));
+        let mut outlast = |answer| outage.tolerate_with(answer, |text| printer.warn("unavailable", text));
         let mut service = loop {
             match discovery.next().await {
                 first if self.once => break first?,
@@ -119,7 +119,7 @@ impl Watch {
         // A failed first write is fatal, as the path is probably wrong. Later failures, such as a full disk, are
         // retried.
         self.write(&service, backend, &mut reload_due, printer)?;
-        self.tell(&service, printer).await?;
+        self.print(&service, printer).await?;
         let mut done = self.reload(&mut reload_due).await;
         if self.once {
             return done;
@@ -130,7 +130,7 @@ impl Watch {
                 printer.warn("local", format!("{error:#}; trying again"));
             }
             if backend.is_some() {
-                tokio::time::sleep(ROUND_MIN).await;
+                tokio::time::sleep(UPDATE_INTERVAL_MIN).await;
             }
             let mut changed = false;
             while !changed {
@@ -138,12 +138,12 @@ impl Watch {
                     next = discovery.next() => if let Some(next) = outlast(next)? {
                         (service, changed) = (next, true);
                     },
-                    () = tokio::time::sleep(AGAIN_AFTER), if failed => break,
+                    () = tokio::time::sleep(RETRY_DELAY), if failed => break,
                 }
             }
             done = self.write(&service, backend, &mut reload_due, printer);
             if changed {
-                self.tell(&service, printer).await?;
+                self.print(&service, printer).await?;
             }
             done = done.and(self.reload(&mut reload_due).await);
         }
@@ -184,7 +184,7 @@ impl Watch {
     }
 
     /// Prints the instances. If files are being written, printing is best-effort, so that it cannot delay them.
-    async fn tell(&self, service: &Service, printer: &Printer) -> Result<(), Failure> {
+    async fn print(&self, service: &Service, printer: &Printer) -> Result<(), Failure> {
         let service = service.clone();
         let print = move |output: &Output| show(&service, output);
         if self.haproxy.is_none() && self.prometheus.is_none() {
@@ -196,7 +196,7 @@ impl Watch {
 
     async fn reload(&self, due: &mut bool) -> Result<(), Failure> {
         if let Some(line) = self.reload.as_ref().filter(|_| *due) {
-            let reloaded = shell::run(line, RELOAD_WITHIN, false).await;
+            let reloaded = shell::run(line, RELOAD_TIMEOUT, false).await;
             reloaded.map_err(|why| Failure::Local(anyhow::anyhow!("the reload failed: {why}")))?;
         }
         *due = false;

@@ -12,7 +12,7 @@ use crate::peers::transport::BoxLink;
 use crate::types::{Entry, EntryPayload, to_raft_log_id, to_raft_vote};
 
 /// A time shorter than `HOLD_MAX`.
-const A_MOMENT: Duration = Duration::from_micros(300);
+const SHORT: Duration = Duration::from_micros(300);
 const LONG: Duration = Duration::from_millis(50);
 
 fn log_id(index: u64) -> log::LogId {
@@ -48,7 +48,7 @@ fn commit_only(upto: u64, commit: u64) -> AppendRequest {
 }
 
 /// An append as the peer sees it: `(from, to, commit)`, where `from..to` are the entries.
-type Seen = (u64, u64, u64);
+type ReceivedAppend = (u64, u64, u64);
 
 struct Peer {
     wire: Wire,
@@ -56,7 +56,7 @@ struct Peer {
 }
 
 impl Peer {
-    async fn receive(&mut self) -> Seen {
+    async fn receive(&mut self) -> ReceivedAppend {
         let frame: Frame<Request> = decode_frame(&self.wire.next().await.unwrap().unwrap()).unwrap();
         let Request::StreamAppend { session, append } = frame.body else {
             panic!("not an append: {frame:?}")
@@ -72,7 +72,7 @@ impl Peer {
     }
 
     /// Returns the next append if one has already arrived.
-    fn received(&mut self) -> Option<Seen> {
+    fn received(&mut self) -> Option<ReceivedAppend> {
         self.receive().now_or_never()
     }
 
@@ -85,15 +85,15 @@ impl Peer {
         self.wire.send(encode_frame(&Frame { id: 0, body })).await.unwrap();
     }
 
-    async fn take(&mut self, index: u64) {
+    async fn acknowledge(&mut self, index: u64) {
         self.answer(StreamOutcome::Matching(Some(log_id(index)))).await;
     }
 }
 
 /// Both ends of a stream of appends, and the channel through which openraft would feed it.
-struct Bench {
+struct Fixture {
     link: AppendLink,
-    exchange: Exchange<UnboundedReceiver<AppendRequest>>,
+    exchange: AppendStream<UnboundedReceiver<AppendRequest>>,
     input: UnboundedSender<AppendRequest>,
     peer: Peer,
     hang_up: CancellationToken,
@@ -106,7 +106,7 @@ fn in_flight() -> InFlight {
     )
 }
 
-impl Bench {
+impl Fixture {
     /// Starts a stream whose first append carries entry 1.
     fn new() -> Self {
         let (near, far) = duplex(1 << 16);
@@ -114,7 +114,7 @@ impl Bench {
         let wire = |link: BoxLink| Framed::new(link, Framing::default());
         let mut link = AppendLink::new(wire(Box::new(near)), hang_up.clone());
         let (input, requests) = unbounded();
-        let exchange = Exchange::begin(&mut link, append(1, 2, 0), requests, in_flight()).unwrap();
+        let exchange = AppendStream::begin(&mut link, append(1, 2, 0), requests, in_flight()).unwrap();
         Self {
             link,
             exchange,
@@ -127,11 +127,11 @@ impl Bench {
         }
     }
 
-    async fn next(&mut self) -> Option<Result<StreamOutcome, Broken>> {
+    async fn next(&mut self) -> Option<Result<StreamOutcome, StreamError>> {
         Some(self.next_sent().await?.map(|(outcome, _)| outcome))
     }
 
-    async fn next_sent(&mut self) -> Option<Result<(StreamOutcome, Sent), Broken>> {
+    async fn next_sent(&mut self) -> Option<Result<(StreamOutcome, Sent), StreamError>> {
         let Self { link, exchange, .. } = self;
         poll_fn(|cx| exchange.poll_next(link, cx)).await
     }
@@ -148,9 +148,9 @@ impl Bench {
     }
 
     /// Asserts that the peer receives this append, then has the peer acknowledge it.
-    async fn acked(&mut self, seen: Seen) {
+    async fn acked(&mut self, seen: ReceivedAppend) {
         assert_eq!(self.peer.receive().await, seen);
-        self.peer.take(seen.1 - 1).await;
+        self.peer.acknowledge(seen.1 - 1).await;
         match self.next().await {
             Some(Ok(StreamOutcome::Matching(Some(id)))) => assert_eq!(id.index, seen.1 - 1),
             other => panic!("{other:?}"),
@@ -158,13 +158,13 @@ impl Bench {
     }
 
     /// Starts a stream in which entries 1 and 2 were sent so close together that the next commit will be held.
-    async fn at_pace() -> Self {
+    async fn with_holding_enabled() -> Self {
         let mut bench = Self::new();
         bench.run();
         bench.acked((1, 2, 0)).await;
         bench.push(commit_only(1, 1));
         bench.acked((2, 2, 1)).await;
-        advance(A_MOMENT).await;
+        advance(SHORT).await;
         bench.push(append(2, 3, 1));
         bench.acked((2, 3, 1)).await;
         bench
@@ -172,10 +172,10 @@ impl Bench {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_commit_goes_along_with_the_entries_that_follow_closely() {
-    let mut bench = Bench::at_pace().await;
+async fn a_held_commit_is_sent_with_the_next_entries() {
+    let mut bench = Fixture::with_holding_enabled().await;
     bench.push(commit_only(2, 2));
-    advance(A_MOMENT).await;
+    advance(SHORT).await;
     bench.run();
     assert_eq!(bench.peer.received(), None, "the commit is held");
     bench.push(append(3, 4, 2));
@@ -188,7 +188,7 @@ async fn a_commit_goes_along_with_the_entries_that_follow_closely() {
 
 #[tokio::test(start_paused = true)]
 async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
-    let mut bench = Bench::at_pace().await;
+    let mut bench = Fixture::with_holding_enabled().await;
     // A second commit during the hold does not restart the hold timer.
     bench.push(append(3, 5, 2));
     bench.acked((3, 5, 2)).await;
@@ -197,7 +197,7 @@ async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
     advance(HOLD_MAX - Duration::from_micros(100)).await;
     bench.push(commit_only(4, 4));
     assert_eq!(bench.peer.received(), None, "the commit is held");
-    let Bench {
+    let Fixture {
         link, exchange, peer, ..
     } = &mut bench;
     let seen = tokio::select! {
@@ -211,7 +211,7 @@ async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
         "{:?}",
         since.elapsed()
     );
-    bench.peer.take(4).await;
+    bench.peer.acknowledge(4).await;
     assert!(matches!(bench.next().await, Some(Ok(StreamOutcome::Matching(_)))));
 
     // No entries followed the held commit, so the next commit is sent at once.
@@ -223,27 +223,27 @@ async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
 
 /// openraft would also count the reply for the commit-only appends that were created after its request.
 #[tokio::test(start_paused = true)]
-async fn an_answer_proves_only_what_was_sent_when_its_request_was() {
-    let mut bench = Bench::at_pace().await;
+async fn a_reply_carries_the_send_time_of_its_own_request() {
+    let mut bench = Fixture::with_holding_enabled().await;
     let entries_sent = Instant::now();
     bench.push(append(3, 4, 1));
-    advance(A_MOMENT).await;
+    advance(SHORT).await;
     bench.push(commit_only(3, 2));
     assert_eq!(bench.peer.receive().await, (3, 4, 1));
-    bench.peer.take(3).await;
+    bench.peer.acknowledge(3).await;
     let sent = bench.next_sent().await.unwrap().unwrap().1;
     assert_eq!((sent.term, sent.at), (1, entries_sent));
     advance(LONG).await;
     let commit_sent = Instant::now();
     bench.run();
     assert_eq!(bench.peer.receive().await, (4, 4, 2));
-    bench.peer.take(3).await;
+    bench.peer.acknowledge(3).await;
     assert_eq!(bench.next_sent().await.unwrap().unwrap().1.at, commit_sent);
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_entries_come_one_by_one_no_commit_is_held() {
-    let mut bench = Bench::new();
+async fn no_commit_is_held_when_entries_are_sparse() {
+    let mut bench = Fixture::new();
     bench.run();
     bench.acked((1, 2, 0)).await;
     for index in 1..10 {
@@ -256,7 +256,7 @@ async fn where_entries_come_one_by_one_no_commit_is_held() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_says_something_else_does_not_replace_a_commit() {
+async fn an_unrelated_append_does_not_supersede_a_held_commit() {
     let other_prev = append(2, 4, 2);
     let older_commit = append(3, 4, 1);
     let mut other_vote = append(3, 4, 2);
@@ -266,7 +266,7 @@ async fn what_says_something_else_does_not_replace_a_commit() {
         (older_commit, (3, 4, 1)),
         (other_vote, (3, 4, 2)),
     ] {
-        let mut bench = Bench::at_pace().await;
+        let mut bench = Fixture::with_holding_enabled().await;
         bench.push(commit_only(2, 2));
         bench.push(later);
         assert_eq!(bench.peer.received(), Some((3, 3, 2)));
@@ -277,15 +277,15 @@ async fn what_says_something_else_does_not_replace_a_commit() {
 
 /// Such an append probes where the logs diverge, or restarts a stream. Either way, openraft waits for its reply.
 #[tokio::test(start_paused = true)]
-async fn an_append_that_asks_where_the_peer_stands_is_not_held() {
-    let mut bench = Bench::at_pace().await;
+async fn a_probing_append_is_not_held() {
+    let mut bench = Fixture::with_holding_enabled().await;
     bench.push(commit_only(7, 2));
     assert_eq!(bench.peer.received(), Some((8, 8, 2)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn at_the_end_what_is_held_is_sent_first() {
-    let mut bench = Bench::at_pace().await;
+async fn a_held_commit_is_sent_before_the_stream_ends() {
+    let mut bench = Fixture::with_holding_enabled().await;
     bench.push(commit_only(2, 2));
     assert_eq!(bench.peer.received(), None, "the commit is held");
     bench.input.disconnect();
@@ -295,8 +295,8 @@ async fn at_the_end_what_is_held_is_sent_first() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_of_entries_comes_out_also_if_a_commit_went_along() {
-    let mut bench = Bench::at_pace().await;
+async fn a_conflict_is_reported_after_a_superseded_commit() {
+    let mut bench = Fixture::with_holding_enabled().await;
     bench.push(commit_only(2, 2));
     bench.push(append(3, 4, 2));
     assert_eq!(bench.peer.received(), Some((3, 4, 2)));
@@ -310,36 +310,39 @@ async fn a_refusal_of_entries_comes_out_also_if_a_commit_went_along() {
 
 #[tokio::test(start_paused = true)]
 async fn a_connection_that_ends_is_an_error_if_something_is_under_way() {
-    let mut bench = Bench::new();
+    let mut bench = Fixture::new();
     drop(bench.peer);
     let answer = poll_fn(|cx| bench.exchange.poll_next(&mut bench.link, cx)).await;
-    assert!(matches!(answer, Some(Err(Broken::Connection(_)))), "{answer:?}");
+    assert!(matches!(answer, Some(Err(StreamError::Connection(_)))), "{answer:?}");
 
-    let mut bench = Bench::at_pace().await;
+    let mut bench = Fixture::with_holding_enabled().await;
     bench.push(commit_only(2, 2));
     drop(bench.peer);
     let answer = poll_fn(|cx| bench.exchange.poll_next(&mut bench.link, cx)).await;
-    assert!(matches!(answer, Some(Err(Broken::Connection(_)))), "held: {answer:?}");
+    assert!(
+        matches!(answer, Some(Err(StreamError::Connection(_)))),
+        "held: {answer:?}"
+    );
 
-    let mut bench = Bench::at_pace().await;
+    let mut bench = Fixture::with_holding_enabled().await;
     drop(bench.peer);
     let answer = poll_fn(|cx| bench.exchange.poll_next(&mut bench.link, cx)).await;
-    assert!(matches!(answer, Some(Err(Broken::Idle))), "{answer:?}");
+    assert!(matches!(answer, Some(Err(StreamError::Idle))), "{answer:?}");
     assert!(!bench.link.is_open());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_connection_that_was_hung_up_ends_its_stream() {
-    let mut bench = Bench::at_pace().await;
+    let mut bench = Fixture::with_holding_enabled().await;
     assert!(bench.link.is_open());
     bench.hang_up.cancel();
-    assert!(matches!(bench.next().await, Some(Err(Broken::Connection(_)))));
+    assert!(matches!(bench.next().await, Some(Err(StreamError::Connection(_)))));
     assert!(!bench.link.is_open());
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_more_is_in_flight_than_the_window_holds() {
-    let mut bench = Bench::new();
+    let mut bench = Fixture::new();
     let max = IN_FLIGHT_APPENDS_MAX as u64;
     for index in 2..=max + 8 {
         bench.push(append(index, index + 1, 0));
@@ -348,7 +351,7 @@ async fn no_more_is_in_flight_than_the_window_holds() {
         assert_eq!(bench.peer.received(), Some((index, index + 1, 0)));
     }
     assert_eq!(bench.peer.received(), None);
-    bench.peer.take(1).await;
+    bench.peer.acknowledge(1).await;
     assert!(matches!(bench.next().await, Some(Ok(StreamOutcome::Matching(_)))));
     bench.run();
     assert_eq!(bench.peer.received(), Some((max + 1, max + 2, 0)));
@@ -356,8 +359,8 @@ async fn no_more_is_in_flight_than_the_window_holds() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_answers_nothing_for_long_has_stopped() {
-    let mut bench = Bench::at_pace().await;
+async fn a_silent_peer_stalls_the_stream() {
+    let mut bench = Fixture::with_holding_enabled().await;
     // Silence is not a stall while no append is in flight.
     advance(2 * APPEND_STALL).await;
     bench.run();
@@ -369,18 +372,18 @@ async fn a_peer_that_answers_nothing_for_long_has_stopped() {
     }
     bench.push(append(5, 6, 2));
     let answer = bench.next().await;
-    assert!(matches!(answer, Some(Err(Broken::Stalled))), "{answer:?}");
+    assert!(matches!(answer, Some(Err(StreamError::Stalled))), "{answer:?}");
     let waited = since.elapsed() - 2 * (APPEND_STALL - LONG);
     assert!(waited >= APPEND_STALL && waited < APPEND_STALL + LONG, "{waited:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn answers_to_an_earlier_stream_are_passed_over() {
-    let mut bench = Bench::at_pace().await;
+async fn replies_to_an_earlier_stream_are_ignored() {
+    let mut bench = Fixture::with_holding_enabled().await;
     bench.push(append(3, 5, 2));
     let earlier = bench.peer.session;
     let (input, requests) = unbounded();
-    bench.exchange = Exchange::begin(&mut bench.link, append(3, 4, 2), requests, in_flight()).unwrap();
+    bench.exchange = AppendStream::begin(&mut bench.link, append(3, 4, 2), requests, in_flight()).unwrap();
     bench.input = input;
     bench.run();
     assert_eq!(bench.peer.received(), Some((3, 5, 2)));
@@ -391,13 +394,13 @@ async fn answers_to_an_earlier_stream_are_passed_over() {
         .answer_in(earlier, StreamOutcome::Matching(Some(log_id(4))))
         .await;
     bench.run();
-    bench.peer.take(3).await;
+    bench.peer.acknowledge(3).await;
     let answer = bench.next().await;
     assert!(
         matches!(answer, Some(Ok(StreamOutcome::Matching(Some(id)))) if id == log_id(3)),
         "{answer:?}"
     );
     // A reply while no append is in flight is a protocol error.
-    bench.peer.take(3).await;
-    assert!(matches!(bench.next().await, Some(Err(Broken::Connection(_)))));
+    bench.peer.acknowledge(3).await;
+    assert!(matches!(bench.next().await, Some(Err(StreamError::Connection(_)))));
 }

@@ -9,7 +9,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
-use super::OfCluster;
+use super::ClusterVerifier;
 use crate::peers::transport::BoxLink;
 
 /// The open links. The number of connections bounds the list, because adding a link removes the closed ones. The lock
@@ -36,12 +36,12 @@ impl OpenLinks {
             since: UnixTime::now(),
             keeps_open,
         });
-        Box::new(Endable { link, ended })
+        Box::new(ClosableLink { link, ended })
     }
 
     /// Closes the links that these authorities would have rejected when the link was opened. A link stays open if its
     /// certificate has merely expired since then.
-    pub(super) fn end_untrusted(&self, verifier: &OfCluster) {
+    pub(super) fn close_untrusted(&self, verifier: &ClusterVerifier) {
         let mut links = self.lock();
         links.retain(|open| !open.keeps_open.is_closed());
         let before = links.len();
@@ -61,12 +61,12 @@ impl OpenLinks {
 }
 
 /// A link that can be closed from outside. Its reads and writes then fail, and a waiting reader is woken.
-struct Endable {
+struct ClosableLink {
     link: BoxLink,
     ended: oneshot::Receiver<()>,
 }
 
-impl Endable {
+impl ClosableLink {
     fn link(&mut self) -> io::Result<Pin<&mut BoxLink>> {
         match self.ended.try_recv() {
             Err(TryRecvError::Empty) => Ok(Pin::new(&mut self.link)),
@@ -78,7 +78,7 @@ impl Endable {
     }
 }
 
-impl AsyncRead for Endable {
+impl AsyncRead for ClosableLink {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if !self.ended.is_terminated() {
             // This poll only registers the waker. `link()` checks the result.
@@ -88,7 +88,7 @@ impl AsyncRead for Endable {
     }
 }
 
-impl AsyncWrite for Endable {
+impl AsyncWrite for ClosableLink {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         self.link()?.poll_write(cx, buf)
     }

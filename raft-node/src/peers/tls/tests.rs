@@ -12,9 +12,9 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::config::InitialMember;
-use crate::peers::book::PeerBook;
+use crate::peers::book::MemberList;
 use crate::peers::frame::Purpose;
-use crate::peers::handshake::{HandshakeError, greet, welcome};
+use crate::peers::handshake::{HandshakeError, handshake_incoming, handshake_outgoing};
 use crate::peers::transport::{Listener, SharedTransport};
 
 struct Authority(CertifiedIssuer<'static, KeyPair>);
@@ -58,7 +58,7 @@ impl Authority {
     }
 }
 
-fn book(id: u64) -> PeerBook {
+fn book(id: u64) -> MemberList {
     let members: Vec<_> = (1..=2)
         .map(|id| InitialMember {
             id,
@@ -66,11 +66,11 @@ fn book(id: u64) -> PeerBook {
             client_url: format!("u{id}"),
         })
         .collect();
-    PeerBook::new(id, u128::from(id) * 11, &members, None)
+    MemberList::new(id, u128::from(id) * 11, &members, None)
 }
 
 /// Has node 1 dial node 2. Returns the error of each side, or an empty string on success.
-async fn meet(one: &SharedTransport, two: &SharedTransport) -> (String, String) {
+async fn connect(one: &SharedTransport, two: &SharedTransport) -> (String, String) {
     let mut listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap().to_string();
     let (tell, mut told) = mpsc::unbounded_channel();
@@ -79,7 +79,9 @@ async fn meet(one: &SharedTransport, two: &SharedTransport) -> (String, String) 
         loop {
             let (link, _) = Listener::accept(&mut listener).await.unwrap();
             let met = match two.receive(link).await {
-                Ok(opened) => welcome(opened, &book(2), false, 7).await.map_err(|(error, _)| error),
+                Ok(opened) => handshake_incoming(opened, &book(2), false, 7)
+                    .await
+                    .map_err(|(error, _)| error),
                 Err(error) => Err(HandshakeError::from(error)),
             };
             tell.send(met.map_or_else(|error| error.to_string(), |_| String::new()))
@@ -88,7 +90,7 @@ async fn meet(one: &SharedTransport, two: &SharedTransport) -> (String, String) 
     });
     let link = one.connect(&addr).await.unwrap();
     let met = match one.secure(link, &addr).await {
-        Ok(opened) => greet(opened, &book(1), 2, Purpose::Control).await,
+        Ok(opened) => handshake_outgoing(opened, &book(1), 2, Purpose::Control).await,
         Err(error) => Err(HandshakeError::from(error)),
     };
     let said = met.map_or_else(|error| error.to_string(), |_| String::new());
@@ -101,17 +103,20 @@ async fn meet(one: &SharedTransport, two: &SharedTransport) -> (String, String) 
     (said, answered)
 }
 
-const MET: (&str, &str) = ("", "");
+const NO_ERRORS: (&str, &str) = ("", "");
 
 #[tokio::test]
-async fn nodes_of_a_cluster_meet() {
+async fn nodes_of_a_cluster_connect() {
     let authority = Authority::new("one");
     let (one, two) = (authority.node(1, 1, false, false), authority.node(2, 2, false, false));
-    assert_eq!(meet(&one, &two).await, (MET.0.to_owned(), MET.1.to_owned()));
+    assert_eq!(
+        connect(&one, &two).await,
+        (NO_ERRORS.0.to_owned(), NO_ERRORS.1.to_owned())
+    );
 }
 
 #[tokio::test]
-async fn strangers_are_refused_and_both_sides_say_why() {
+async fn wrong_certificates_are_refused_and_both_sides_say_why() {
     let (own, other) = (Authority::new("one"), Authority::new("two"));
     let (one, two) = (own.node(1, 1, false, false), own.node(2, 2, false, false));
     let of_another_cluster = "does not trust the authority";
@@ -160,7 +165,7 @@ async fn strangers_are_refused_and_both_sides_say_why() {
             "",
         ),
     ] {
-        let found = meet(one, two).await;
+        let found = connect(one, two).await;
         assert!(
             found.0.contains(said) && found.1.contains(answered),
             "{said}: {found:?}"
@@ -170,7 +175,7 @@ async fn strangers_are_refused_and_both_sides_say_why() {
 }
 
 #[test]
-fn a_certificate_that_the_others_would_refuse_is_known_by_its_flaw() {
+fn a_certificate_that_peers_would_refuse_is_reported() {
     let (own, other) = (Authority::new("one"), Authority::new("two"));
     let flaw = |issuer: &Authority, of, is_expired| {
         let [certificate, key] = issuer.issue(of, is_expired);
@@ -190,7 +195,7 @@ fn a_certificate_that_the_others_would_refuse_is_known_by_its_flaw() {
     ];
     for (flaw, word) in [
         (
-            examine(&only_server.map(String::into_bytes), 1).unwrap().flaw,
+            check_files(&only_server.map(String::into_bytes), 1).unwrap().flaw,
             "clientAuth",
         ),
         (flaw(&own, 1, true), "expired"),
@@ -205,7 +210,7 @@ fn a_certificate_that_the_others_would_refuse_is_known_by_its_flaw() {
 }
 
 #[tokio::test]
-async fn a_node_without_tls_meets_those_for_whom_it_is_optional() {
+async fn a_node_without_tls_connects_where_tls_is_optional() {
     let authority = Authority::new("one");
     let plain = || Arc::new(Tcp) as SharedTransport;
     let (one, two) = (authority.node(1, 1, true, false), authority.node(2, 2, true, false));
@@ -217,24 +222,27 @@ async fn a_node_without_tls_meets_those_for_whom_it_is_optional() {
         (&one, &strict_two),
         (&strict_one, &two),
     ] {
-        assert_eq!(meet(one, two).await, (MET.0.to_owned(), MET.1.to_owned()));
+        assert_eq!(
+            connect(one, two).await,
+            (NO_ERRORS.0.to_owned(), NO_ERRORS.1.to_owned())
+        );
     }
-    let (said, answered) = meet(&plain(), &strict_two).await;
+    let (said, answered) = connect(&plain(), &strict_two).await;
     assert!(
         said.contains("connected without TLS") && answered.contains("connected without TLS"),
         "{said}, {answered}"
     );
-    let (said, _) = meet(&strict_one, &plain()).await;
+    let (said, _) = connect(&strict_one, &plain()).await;
     assert!(said.contains("does it use TLS"), "{said}");
 }
 
 /// A node that keeps its certificate files, so that the test can change which authorities it trusts.
-struct Changing {
+struct ReloadingNode {
     tls: Tls,
     dir: tempfile::TempDir,
 }
 
-impl Changing {
+impl ReloadingNode {
     fn new(id: u64, issuer: &Authority, trusted: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let [cert, key, ca] = ["cert", "key", "ca"].map(|name| dir.path().join(name));
@@ -262,7 +270,8 @@ impl Changing {
 async fn a_retired_authority_ends_its_open_links_and_no_others() {
     let (old, new) = (Authority::new("old"), Authority::new("new"));
     let both = old.0.pem() + &new.0.pem();
-    let [node, stale, renewed] = [(1, &new), (2, &old), (3, &new)].map(|(id, issuer)| Changing::new(id, issuer, &both));
+    let [node, stale, renewed] =
+        [(1, &new), (2, &old), (3, &new)].map(|(id, issuer)| ReloadingNode::new(id, issuer, &both));
     let (dialled, _far) = node.dial(&stale).await;
     let (_near, accepted) = stale.dial(&node).await;
     let (mut kept, mut kept_far) = node.dial(&renewed).await;

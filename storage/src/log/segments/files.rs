@@ -18,7 +18,7 @@ const FILL_BYTES: usize = 64 << 10;
 /// The size of a new log's first segment. Sizes double from there, because many logs stay small.
 const FIRST_BYTES: u64 = 1 << 20;
 /// Spare files may take up at most `1 / SPARE_SHARE` of the free disk space.
-const SPARE_SHARE: u64 = 4;
+const SPARE_SPACE_DIVISOR: u64 = 4;
 const SUFFIX: &str = "log";
 
 /// The spare files: segments whose entries are purged and whose files can be reused.
@@ -32,11 +32,11 @@ pub(super) struct Spares {
 
 /// The origin of a new segment's file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum From {
-    Nothing,
+enum Origin {
+    New,
     Spare(u64),
     /// The file already exists. It was prepared before a restart, or a crash tore the segment's first write.
-    Itself,
+    Existing,
 }
 
 impl Spares {
@@ -62,7 +62,7 @@ impl Spares {
             .map(|stat| stat.blocks_available().saturating_mul(stat.fragment_size()))
             .unwrap_or_default();
         let mut numbers = self.numbers();
-        while numbers.len() as u64 * self.segment_bytes > free_bytes / SPARE_SHARE
+        while numbers.len() as u64 * self.segment_bytes > free_bytes / SPARE_SPACE_DIVISOR
             && let Some(number) = numbers.pop_last()
         {
             if let Err(error) = fs::remove_file(path_of(&self.dir, number)) {
@@ -71,11 +71,11 @@ impl Spares {
         }
     }
 
-    fn take(&self, number: u64) -> From {
+    fn take(&self, number: u64) -> Origin {
         let mut numbers = self.numbers();
         match numbers.remove(&number) {
-            true => From::Itself,
-            false => numbers.pop_first().map_or(From::Nothing, From::Spare),
+            true => Origin::Existing,
+            false => numbers.pop_first().map_or(Origin::New, Origin::Spare),
         }
     }
 
@@ -111,12 +111,12 @@ impl Files {
         };
         // If the background attempt failed, try again: the cause may be gone.
         let ready = ready.map_or_else(|| self.prepare(number)(), Ok)?;
-        self.expect(number + 1)?;
+        self.prepare_in_background(number + 1)?;
         Ok(ready)
     }
 
     /// Starts a thread that prepares the file for segment `number`.
-    pub(super) fn expect(&mut self, number: u64) -> io::Result<()> {
+    pub(super) fn prepare_in_background(&mut self, number: u64) -> io::Result<()> {
         let prepare = self.prepare(number);
         let thread = std::thread::Builder::new()
             .name("log-files".to_owned())
@@ -160,9 +160,9 @@ pub(super) fn numbers(dir: &Path) -> io::Result<BTreeSet<u64>> {
 
 /// Durably creates the file for segment `number`, `bytes` long. A reused spare file keeps its old contents. They cannot
 /// be mistaken for new records, because their checksums include old record numbers.
-fn make(dir: &Path, number: u64, bytes: u64, from: From) -> io::Result<File> {
+fn make(dir: &Path, number: u64, bytes: u64, from: Origin) -> io::Result<File> {
     let path = path_of(dir, number);
-    if let From::Spare(spare) = from {
+    if let Origin::Spare(spare) = from {
         fs::rename(path_of(dir, spare), &path)?;
     }
     let file = File::options()
@@ -177,8 +177,8 @@ fn make(dir: &Path, number: u64, bytes: u64, from: From) -> io::Result<File> {
     }
     let zeros_from = match from {
         // Clear the whole file. Records of the torn write could be mistaken for the continuation of the next write.
-        From::Itself => 0,
-        From::Nothing | From::Spare(_) => found.min(bytes),
+        Origin::Existing => 0,
+        Origin::New | Origin::Spare(_) => found.min(bytes),
     };
     match fill(&file, zeros_from, bytes) {
         // Continue with a file that grows on each write. That is slower, but uses whatever space is left.

@@ -23,12 +23,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use files::{Files, Spares};
-use record::{Begin, Change, Encoder, Reader};
-pub(super) use replay::{Replayed, replay, replay_behind, replay_showing};
-use runs::{Place, Runs};
+use record::{Change, Encoder, Reader, SegmentHeader};
+pub(super) use replay::{Replayed, replay, replay_damaged, replay_with};
+use runs::{RecordLocation, Runs};
 
 use super::cache::Budget;
-use super::marked::Medium;
+use super::marked::Backend;
 use super::queue::{Batch, Op, Recovered};
 use super::{LogId, LogOptions, LogState, Record};
 use crate::small_file;
@@ -66,9 +66,9 @@ impl Segments {
             runs,
             numbers,
             tail,
-            scraps,
+            has_trailing_bytes: scraps,
             unused,
-            beyond: _,
+            unreachable_segments: _,
         } = log;
         let spares = Arc::new(Spares::new(dir, options.segment_bytes, unused));
         let mut files = Files::new(spares.clone());
@@ -81,7 +81,7 @@ impl Segments {
                 // The last write may exist only in the page cache. All earlier writes were synced.
                 files::rewrite(&tail.file, tail.last_write, tail.offset)?;
                 tail.file.sync_data()?;
-                files.expect(tail.segment + 1)?;
+                files.prepare_in_background(tail.segment + 1)?;
                 tail
             }
             // There is no segment yet. The first write begins one.
@@ -111,7 +111,7 @@ impl Segments {
     }
 
     /// Opens the replayed log read-only.
-    pub(super) fn at_rest(dir: &Path, log: Replayed) -> (Self, Recovered) {
+    pub(super) fn read_only(dir: &Path, log: Replayed) -> (Self, Recovered) {
         let segments = Self {
             dir: dir.to_owned(),
             spares: Arc::new(Spares::new(dir, 0, [])),
@@ -207,11 +207,11 @@ pub(super) struct Writer {
     encoder: Encoder,
 }
 
-impl Medium for Writer {
+impl Backend for Writer {
     fn write(&mut self, batch: &Batch, sync: bool) -> io::Result<()> {
         let changes = changes(batch);
         let mut next_record = self.tail.next_record;
-        let bytes: usize = changes.iter().map(Step::bytes).sum();
+        let bytes: usize = changes.iter().map(PendingRecord::bytes).sum();
         let full = self.tail.offset.saturating_add(bytes as u64) > self.files.bytes_of(self.tail.segment);
         // If the batch purges whole segments, begin a new segment. They can be released once its first record says that
         // they are not needed.
@@ -229,7 +229,7 @@ impl Medium for Writer {
                 committed,
                 vote,
             } = self.state;
-            let begin = Begin {
+            let begin = SegmentHeader {
                 group: self.group,
                 first_segment,
                 next_record,
@@ -248,9 +248,9 @@ impl Medium for Writer {
         for step in &changes {
             let at = self.encoder.bytes.len();
             match step {
-                Step::Entry(record) => {
+                PendingRecord::Entry(record) => {
                     self.encoder.entry(next_record, record);
-                    places.push(Place {
+                    places.push(RecordLocation {
                         index: record.id.index,
                         segment,
                         offset: self.tail.offset + at as u64,
@@ -258,7 +258,7 @@ impl Medium for Writer {
                         bytes: (self.encoder.bytes.len() - at) as u64,
                     });
                 }
-                Step::Other(change) => self.encoder.change(next_record, change),
+                PendingRecord::Other(change) => self.encoder.change(next_record, change),
             }
             next_record += 1;
         }
@@ -270,7 +270,7 @@ impl Medium for Writer {
         self.tail.segment = segment;
         self.tail.offset += self.encoder.bytes.len() as u64;
         self.tail.next_record = next_record;
-        self.written(batch, places, begins.then_some(first_segment));
+        self.record_write(batch, places, begins.then_some(first_segment));
         Ok(())
     }
 }
@@ -289,7 +289,7 @@ impl Writer {
     }
 
     /// Records that `batch` is on disk, so that readers can find its entries there.
-    fn written(&mut self, batch: &Batch, places: Vec<Place>, first_segment: Option<u64>) {
+    fn record_write(&mut self, batch: &Batch, places: Vec<RecordLocation>, first_segment: Option<u64>) {
         let mut shared = self.segments.shared();
         if first_segment.is_some() {
             shared.numbers.insert(self.tail.segment);
@@ -307,7 +307,7 @@ impl Writer {
                     self.state.purged = Some(*upto);
                     shared.runs.purge(upto.index + 1);
                 }
-                Op::Nothing => {}
+                Op::Noop => {}
             }
         }
         self.state.last = batch.end;
@@ -324,37 +324,37 @@ impl Writer {
 }
 
 /// A change to encode. Entries are borrowed to avoid copying them.
-enum Step<'a> {
+enum PendingRecord<'a> {
     Entry(&'a Record),
     Other(Change),
 }
 
-impl Step<'_> {
+impl PendingRecord<'_> {
     /// Returns the approximate encoded size.
     fn bytes(&self) -> usize {
         match self {
-            Step::Entry(record) => record.cost_bytes(),
-            Step::Other(_) => 64,
+            PendingRecord::Entry(record) => record.cost_bytes(),
+            PendingRecord::Other(_) => 64,
         }
     }
 }
 
-fn changes(batch: &Batch) -> Vec<Step<'_>> {
+fn changes(batch: &Batch) -> Vec<PendingRecord<'_>> {
     let mut steps = Vec::with_capacity(batch.entries() + 1);
     for op in &batch.ops {
         match op {
-            Op::Append(records) => steps.extend(records.iter().map(Step::Entry)),
-            Op::Vote(vote) => steps.push(Step::Other(Change::Vote(*vote))),
-            Op::Truncate { from, last } => steps.push(Step::Other(Change::Truncate {
+            Op::Append(records) => steps.extend(records.iter().map(PendingRecord::Entry)),
+            Op::Vote(vote) => steps.push(PendingRecord::Other(Change::Vote(*vote))),
+            Op::Truncate { from, last } => steps.push(PendingRecord::Other(Change::Truncate {
                 from: *from,
                 last: *last,
             })),
-            Op::Purge(upto) => steps.push(Step::Other(Change::Purge(*upto))),
-            Op::Nothing => {}
+            Op::Purge(upto) => steps.push(PendingRecord::Other(Change::Purge(*upto))),
+            Op::Noop => {}
         }
     }
     if let Some(committed) = batch.committed {
-        steps.push(Step::Other(Change::Committed(committed)));
+        steps.push(PendingRecord::Other(Change::Committed(committed)));
     }
     steps
 }

@@ -37,7 +37,7 @@ enum Tag {
 
 /// The first record of each segment. It holds the log's state after all earlier segments, except for their entries.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Begin {
+pub(super) struct SegmentHeader {
     pub(super) group: u32,
     /// The first segment that is still needed.
     pub(super) first_segment: u64,
@@ -49,7 +49,7 @@ pub(super) struct Begin {
     pub(super) vote: Option<Vote>,
 }
 
-impl Begin {
+impl SegmentHeader {
     pub(super) fn state(&self) -> LogState {
         LogState {
             purged: self.purged,
@@ -89,7 +89,7 @@ impl Encoder {
         self.last = None;
     }
 
-    pub(super) fn begin(&mut self, segment: u64, begin: &Begin) {
+    pub(super) fn begin(&mut self, segment: u64, begin: &SegmentHeader) {
         self.record(segment, Tag::Begin, |bytes| {
             bytes.extend(codec::encode(Kind::LOG_SEGMENT, VERSION, begin));
         });
@@ -165,10 +165,10 @@ impl<'a> Reader<'a> {
 
     /// Reads the first record of segment `number`, and returns it with a reader for the following records. `None` if it
     /// is not a valid `Begin` record.
-    pub(super) fn begin(bytes: &'a [u8], number: u64) -> Option<(Begin, Self)> {
+    pub(super) fn begin(bytes: &'a [u8], number: u64) -> Option<(SegmentHeader, Self)> {
         let mut reader = Self::new(bytes, number);
         let (tag, _, body) = reader.next_raw()?;
-        let begin: Begin =
+        let begin: SegmentHeader =
             (tag == Tag::Begin as u8).then(|| codec::decode(Kind::LOG_SEGMENT, VERSION, body).ok())??;
         reader.number = begin.next_record;
         Some((begin, reader))
@@ -279,7 +279,7 @@ mod tests {
     #[test]
     fn golden_bytes() {
         let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
-        let begin = Begin {
+        let begin = SegmentHeader {
             group: 0,
             first_segment: 1,
             next_record: 300,

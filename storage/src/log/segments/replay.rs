@@ -6,8 +6,8 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use super::record::{Begin, Change, HEADER_BYTES, Reader};
-use super::runs::{Place, Runs};
+use super::record::{Change, HEADER_BYTES, Reader, SegmentHeader};
+use super::runs::{RecordLocation, Runs};
 use super::{Tail, files};
 use crate::error::OpenError;
 use crate::log::cache::Cache;
@@ -21,22 +21,22 @@ pub(in crate::log) struct Replayed {
     /// `None` if no segment has been written yet.
     pub(super) tail: Option<Tail>,
     /// Whether non-zero bytes follow the tail, left by a torn write or by an earlier use of the file.
-    pub(super) scraps: bool,
+    pub(super) has_trailing_bytes: bool,
     /// Segments whose files can be used again.
     pub(super) unused: Vec<u64>,
     /// A description of segments that exist beyond the readable end of the log. If set, the disk has lost the data in
     /// between.
-    pub(in crate::log) beyond: Option<String>,
+    pub(in crate::log) unreachable_segments: Option<String>,
 }
 
 /// Reads the log in `dir`, which may be missing.
 pub(in crate::log) fn replay(dir: &Path, options: &LogOptions) -> Result<Replayed, OpenError> {
-    replay_showing(dir, options, &mut |_| {})
+    replay_with(dir, options, &mut |_| {})
 }
 
 /// Like `replay`, but calls `show` for each entry read. This includes entries that were truncated later, whose indexes
 /// then appear again.
-pub(in crate::log) fn replay_showing(
+pub(in crate::log) fn replay_with(
     dir: &Path,
     options: &LogOptions,
     show: &mut dyn FnMut(&Record),
@@ -48,7 +48,7 @@ pub(in crate::log) fn replay_showing(
     };
     let mut newest = None;
     for number in numbers.iter().rev() {
-        if let Some(begin) = begin_of(dir, *number).map_err(failed)? {
+        if let Some(begin) = read_header(dir, *number).map_err(failed)? {
             newest = Some((*number, begin.first_segment));
             break;
         }
@@ -68,7 +68,7 @@ pub(in crate::log) fn replay_showing(
 
 /// Reads a damaged log for a caller that already has the entries below index `needed`. Starts at the newest segment
 /// that is preceded only by such entries, and stops at the next damage. Returns `None` if there is no such segment.
-pub(in crate::log) fn replay_behind(
+pub(in crate::log) fn replay_damaged(
     dir: &Path,
     options: &LogOptions,
     needed: u64,
@@ -79,7 +79,7 @@ pub(in crate::log) fn replay_behind(
     let mut newest_first = numbers
         .iter()
         .rev()
-        .filter_map(|number| Some((*number, begin_of(dir, *number).ok()??)))
+        .filter_map(|number| Some((*number, read_header(dir, *number).ok()??)))
         .peekable();
     let newest = newest_first.peek()?.0;
     let (first, _) = newest_first.find(|(_, begin)| begin.last.map_or(0, |last| last.index + 1) <= needed)?;
@@ -92,14 +92,14 @@ pub(in crate::log) fn replay_behind(
 
 /// Returns the first record of a segment, or `None` if the segment has no complete write. That is normal: files are
 /// prepared before they are needed, and a crash may have torn the first write.
-fn begin_of(dir: &Path, number: u64) -> io::Result<Option<Begin>> {
+fn read_header(dir: &Path, number: u64) -> io::Result<Option<SegmentHeader>> {
     let bytes = std::fs::read(files::path_of(dir, number))?;
     let begun = Reader::begin(&bytes, number);
-    Ok(begun.and_then(|(begin, reader)| ends(reader).then_some(begin)))
+    Ok(begun.and_then(|(begin, reader)| has_complete_write(reader).then_some(begin)))
 }
 
 /// Returns whether `reader` reaches the end of a complete write.
-fn ends(mut reader: Reader<'_>) -> bool {
+fn has_complete_write(mut reader: Reader<'_>) -> bool {
     while let Some((_, end)) = reader.next() {
         if end {
             return true;
@@ -110,7 +110,7 @@ fn ends(mut reader: Reader<'_>) -> bool {
 
 /// The log as replayed so far.
 struct Log<'a> {
-    show: &'a mut dyn FnMut(&Record),
+    on_entry: &'a mut dyn FnMut(&Record),
     group: u32,
     state: LogState,
     /// The entries are `first <= index < next`.
@@ -120,13 +120,13 @@ struct Log<'a> {
     runs: Runs,
     numbers: BTreeSet<u64>,
     tail: Option<Tail>,
-    scraps: bool,
+    has_trailing_bytes: bool,
 }
 
 impl<'a> Log<'a> {
     fn new(options: &LogOptions, show: &'a mut dyn FnMut(&Record)) -> Self {
         Self {
-            show,
+            on_entry: show,
             group: options.group,
             state: LogState::default(),
             first: 0,
@@ -135,7 +135,7 @@ impl<'a> Log<'a> {
             runs: Runs::default(),
             numbers: BTreeSet::new(),
             tail: None,
-            scraps: false,
+            has_trailing_bytes: false,
         }
     }
 
@@ -200,7 +200,7 @@ impl<'a> Log<'a> {
                 whole = reader.clone();
             }
         }
-        self.scraps = bytes[whole.at..].iter().any(|byte| *byte != 0);
+        self.has_trailing_bytes = bytes[whole.at..].iter().any(|byte| *byte != 0);
         self.numbers.insert(number);
         self.tail = Some(Tail {
             segment: number,
@@ -212,7 +212,7 @@ impl<'a> Log<'a> {
         Ok(Ok(()))
     }
 
-    fn begin(&mut self, begin: &Begin) {
+    fn begin(&mut self, begin: &SegmentHeader) {
         self.state = begin.state();
         self.next = self.state.last.map_or(0, |last| last.index + 1);
         self.first = self.next;
@@ -229,14 +229,14 @@ impl<'a> Log<'a> {
                 }
                 self.next = index + 1;
                 self.state.last = Some(entry.id);
-                self.runs.push(Place {
+                self.runs.push(RecordLocation {
                     index,
                     segment,
                     offset,
                     record,
                     bytes,
                 });
-                (self.show)(&entry);
+                (self.on_entry)(&entry);
                 self.cache.push(entry);
                 self.cache.evict(Some(index));
             }
@@ -296,9 +296,9 @@ impl<'a> Log<'a> {
             runs: self.runs,
             numbers: self.numbers,
             tail: self.tail,
-            scraps: self.scraps,
+            has_trailing_bytes: self.has_trailing_bytes,
             unused,
-            beyond,
+            unreachable_segments: beyond,
         }
     }
 }

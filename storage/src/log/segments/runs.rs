@@ -22,7 +22,7 @@ pub(super) struct Run {
 
 /// The position and size of one entry's record on disk.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct RecordLocation {
     pub(super) index: u64,
     pub(super) segment: u64,
     pub(super) offset: u64,
@@ -39,7 +39,7 @@ pub(super) struct Runs {
 }
 
 impl Runs {
-    pub(super) fn push(&mut self, place: Place) {
+    pub(super) fn push(&mut self, place: RecordLocation) {
         let end = place.offset + place.bytes;
         if let Some(last) = self.runs.back_mut()
             && self.open
@@ -96,7 +96,7 @@ mod tests {
 
     fn push(runs: &mut Runs, segment: u64, indexes: std::ops::Range<u64>, bytes: u64) {
         for index in indexes {
-            runs.push(Place {
+            runs.push(RecordLocation {
                 index,
                 segment,
                 offset: 100 + index * bytes,

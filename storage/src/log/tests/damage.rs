@@ -311,7 +311,7 @@ fn many_appends_share_few_syncs() {
 
 /// The size of entries that are not read at startup is estimated, accurately enough for purging.
 #[test]
-fn a_log_knows_after_a_restart_what_it_weighs() {
+fn the_size_is_estimated_after_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let options = |cache_bytes_max| LogOptions {
         write_buffer_bytes: 1 << 20,

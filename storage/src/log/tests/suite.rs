@@ -74,7 +74,11 @@ pub(crate) fn copy_tree(from: &Path, to: &Path) {
         if copied.is_ok() && before.is_ok() && files_below(from).ok() == before.ok() {
             return;
         }
-        assert!(Instant::now() < deadline, "{} keeps changing: {copied:?}", from.display());
+        assert!(
+            Instant::now() < deadline,
+            "{} keeps changing: {copied:?}",
+            from.display()
+        );
         fs::remove_dir_all(to).unwrap();
     }
 }
@@ -148,7 +152,7 @@ fn entries_are_kept_in_order(log: impl LogStore) {
     assert_eq!(some, [record(1, 2), record(2, 3)]);
 }
 
-fn a_budget_gives_less_but_never_nothing(log: impl LogStore) {
+fn a_limited_read_returns_at_least_one_entry(log: impl LogStore) {
     append(&log, records(1, 0..20)).unwrap();
     let cost = record(1, 0).cost_bytes();
     assert_eq!(log.read(0, 20, 3 * cost).unwrap(), records(1, 0..3));
@@ -215,7 +219,7 @@ fn a_truncation_takes_back_what_was_flushed(log: impl LogStore) {
     assert_eq!(all(&log), []);
 }
 
-fn a_purge_leaves_its_mark(log: impl LogStore) {
+fn a_purge_is_recorded(log: impl LogStore) {
     append(&log, records(1, 0..20)).unwrap();
     wait(|done| log.purge(id(1, 4), done)).unwrap();
     assert_eq!(all(&log), ids(1, 5..20));
@@ -295,7 +299,7 @@ fn a_log_can_be_kept_to_an_age(log: impl LogStore) {
     assert_eq!(log.index_older_than(Duration::ZERO), None);
 }
 
-fn answers_come_in_order(log: impl LogStore) {
+fn changes_are_acknowledged_in_order(log: impl LogStore) {
     let told = Arc::new(Mutex::new(Vec::new()));
     let done = |name: u64| -> Done {
         let told = told.clone();
@@ -340,16 +344,16 @@ macro_rules! on_all {
 on_all!(
     an_empty_log_is_empty,
     entries_are_kept_in_order,
-    a_budget_gives_less_but_never_nothing,
+    a_limited_read_returns_at_least_one_entry,
     an_empty_log_may_begin_anywhere,
     entries_that_do_not_follow_are_refused,
     votes_and_committed_are_kept,
     a_truncation_takes_back_what_was_flushed,
-    a_purge_leaves_its_mark,
+    a_purge_is_recorded,
     a_purge_may_go_beyond_the_end,
     a_log_can_be_kept_to_a_size,
     a_log_can_be_kept_to_an_age,
-    answers_come_in_order,
+    changes_are_acknowledged_in_order,
 );
 
 // Comparison of the disk log with the memory log.
@@ -393,7 +397,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-struct Twins {
+struct LogPair {
     dir: tempfile::TempDir,
     open: fn(&Path) -> Result<DiskLog, OpenError>,
     opened: u64,
@@ -402,11 +406,11 @@ struct Twins {
     term: u64,
 }
 
-impl Twins {
+impl LogPair {
     fn new(open: fn(&Path) -> Result<DiskLog, OpenError>) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let disk = open(&dir.path().join("0")).unwrap();
-        Twins {
+        LogPair {
             dir,
             open,
             opened: 0,
@@ -509,20 +513,20 @@ proptest! {
 
     #[test]
     fn the_twins_stay_alike(steps in prop::collection::vec(step(), 1..40)) {
-        let mut twins = Twins::new(open);
+        let mut twins = LogPair::new(open);
         steps.iter().for_each(|step| twins.play(step));
     }
 
     #[test]
-    fn so_do_those_of_format_1(steps in prop::collection::vec(step(), 1..40)) {
-        let mut twins = Twins::new(open_format_1);
+    fn format_1_and_memory_logs_stay_equal(steps in prop::collection::vec(step(), 1..40)) {
+        let mut twins = LogPair::new(open_format_1);
         steps.iter().for_each(|step| twins.play(step));
     }
 
     /// A log that starts in format 1 still equals the memory log after its conversion.
     #[test]
     fn a_converted_log_is_the_same(steps in prop::collection::vec(step(), 1..40), rest in prop::collection::vec(step(), 1..20)) {
-        let mut twins = Twins::new(open_format_1);
+        let mut twins = LogPair::new(open_format_1);
         steps.iter().for_each(|step| twins.play(step));
         twins.open = open;
         twins.reopen(true);

@@ -87,7 +87,7 @@ fn rocksdb_keeps_no_log() {
 }
 
 #[test]
-fn whoever_reads_or_writes_makes_compactions_rest() {
+fn reads_and_writes_throttle_compactions() {
     let in_use = |state: &RocksState| state.shared.load.is_in_use();
     let dir = tempfile::tempdir().unwrap();
     let state = open(dir.path()).unwrap();
@@ -153,7 +153,7 @@ fn paced_compactions_keep_every_row() {
 
 /// Apply has its own cache, so its reads must not evict the rows that readers need.
 #[test]
-fn readers_rows_are_remembered_and_those_of_apply_are_not() {
+fn only_ordinary_reads_fill_the_row_cache() {
     let dir = tempfile::tempdir().unwrap();
     let state = open(dir.path()).unwrap();
     (1..=9).for_each(|number| state.write(vec![row(number)], &applied(number)).unwrap());
@@ -245,7 +245,7 @@ fn rows_in_memory_and_on_the_disk_are_read_as_one() {
 
 /// On a runtime with one worker, reads from memory start no extra thread, and reads from disk start one.
 #[test]
-fn only_what_touches_the_disk_is_read_aside() {
+fn only_disk_reads_run_as_blocking_work() {
     let dir = tempfile::tempdir().unwrap();
     let state = open(dir.path()).unwrap();
     (1..=99).for_each(|number| state.write(vec![row(number)], &applied(number)).unwrap());

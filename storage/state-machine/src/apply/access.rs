@@ -16,14 +16,14 @@
 
 use crate::bans;
 use crate::entity::{Role, RoomKind};
-use crate::read::{Reader, Who};
-use crate::refusal::{Refusal, RoomRule};
+use crate::read::{AuthenticatedCaller, Reader};
+use crate::refusal::{Refusal, RoomAction};
 use crate::rejection::Stop;
 use crate::rows::RoomNameRow;
 use crate::view::View;
 
 /// The caller's rights in one room.
-pub(crate) struct InRoom<'a> {
+pub(crate) struct RoomAccess<'a> {
     name: &'a str,
     kind: RoomKind,
     /// `None` for a non-member. Root and admins count as owners.
@@ -32,10 +32,10 @@ pub(crate) struct InRoom<'a> {
     is_open: bool,
 }
 
-impl<'a> InRoom<'a> {
+impl<'a> RoomAccess<'a> {
     pub(crate) fn of<V: View + ?Sized>(
         read: &Reader<'_, V>,
-        who: &Who,
+        who: &AuthenticatedCaller,
         name: &'a str,
         room: &RoomNameRow,
     ) -> Result<Self, Stop> {
@@ -49,22 +49,22 @@ impl<'a> InRoom<'a> {
     }
 
     pub(crate) fn check_update(&self) -> Result<(), Stop> {
-        self.check(self.moderates(), RoomRule::Change)
+        self.check(self.is_moderator(), RoomAction::Change)
     }
 
     /// Checks that the caller may change the room's join rule and retention.
     pub(crate) fn check_settings(&self) -> Result<(), Stop> {
-        self.check(self.role == Some(Role::Owner), RoomRule::Settings)
+        self.check(self.role == Some(Role::Owner), RoomAction::Settings)
     }
 
     pub(crate) fn check_delete(&self) -> Result<(), Stop> {
-        self.check(self.role == Some(Role::Owner), RoomRule::Delete)
+        self.check(self.role == Some(Role::Owner), RoomAction::Delete)
     }
 
     /// Checks that the caller may give the role `wanted` to a user whose current role is `now`.
-    pub(crate) fn check_put(
+    pub(crate) fn check_set_role(
         &self,
-        himself: bool,
+        is_self: bool,
         now: Option<Role>,
         wanted: Role,
         is_invited: bool,
@@ -72,58 +72,61 @@ impl<'a> InRoom<'a> {
         let allowed = match (self.role, now) {
             (Some(Role::Owner), _) => true,
             // Members may lower their own role, or set the role that they already have.
-            (Some(_), Some(now)) if himself => wanted.rank() <= now.rank(),
+            (Some(_), Some(now)) if is_self => wanted.rank() <= now.rank(),
             (Some(Role::Moderator), None | Some(Role::Member)) => wanted == Role::Member,
-            (None, None) if himself => (self.is_open || is_invited) && wanted == Role::Member,
+            (None, None) if is_self => (self.is_open || is_invited) && wanted == Role::Member,
             _ => false,
         };
-        self.check(allowed, RoomRule::Members)
+        self.check(allowed, RoomAction::Members)
     }
 
     /// Checks that the caller may remove a member whose role is `now`.
-    pub(crate) fn check_remove(&self, himself: bool, now: Role) -> Result<(), Stop> {
+    pub(crate) fn check_remove(&self, is_self: bool, now: Role) -> Result<(), Stop> {
         let allowed = match self.role {
             Some(Role::Owner) => true,
-            Some(_) if himself => true,
+            Some(_) if is_self => true,
             Some(Role::Moderator) => now == Role::Member,
             _ => false,
         };
-        self.check(allowed, RoomRule::Members)
+        self.check(allowed, RoomAction::Members)
     }
 
     /// Checks that the caller may ban a user whose role is `now`.
     pub(crate) fn check_ban(&self, now: Option<Role>) -> Result<(), Stop> {
         let is_plain = matches!(now, None | Some(Role::Member));
-        self.check(self.moderates() && is_plain, RoomRule::Ban)
+        self.check(self.is_moderator() && is_plain, RoomAction::Ban)
     }
 
     /// Checks that the caller may edit a message. `own` is true if the caller is the sender, an admin or root. Room
     /// owners and moderators cannot edit other users' messages.
     pub(crate) fn check_edit(&self, own: bool) -> Result<(), Stop> {
-        self.check(own && self.inside(), RoomRule::Edit)
+        self.check(own && self.can_read_and_write(), RoomAction::Edit)
     }
 
     /// Checks that the caller may redact a message. `own` is true if the caller is the sender.
     pub(crate) fn check_redact(&self, own: bool) -> Result<(), Stop> {
-        self.check(self.moderates() || (own && self.inside()), RoomRule::Redact)
+        self.check(
+            self.is_moderator() || (own && self.can_read_and_write()),
+            RoomAction::Redact,
+        )
     }
 
     /// Checks that the caller may mention the whole room.
-    pub(crate) fn check_call_everybody(&self) -> Result<(), Stop> {
-        self.check(self.moderates(), RoomRule::CallEverybody)
+    pub(crate) fn check_mention_room(&self) -> Result<(), Stop> {
+        self.check(self.is_moderator(), RoomAction::MentionRoom)
     }
 
-    fn moderates(&self) -> bool {
+    fn is_moderator(&self) -> bool {
         self.role.is_some_and(|role| role.rank() >= Role::Moderator.rank())
     }
 
     /// Returns whether the caller may read the room and write to it.
-    fn inside(&self) -> bool {
+    fn can_read_and_write(&self) -> bool {
         self.kind == RoomKind::Public || self.role.is_some()
     }
 
     /// Refuses unless `allowed`. A non-member of a private room gets `NotAMember`, and other callers get `NotAllowed`.
-    fn check(&self, allowed: bool, rule: RoomRule) -> Result<(), Stop> {
+    fn check(&self, allowed: bool, rule: RoomAction) -> Result<(), Stop> {
         let room = || self.name.to_owned();
         if allowed {
             Ok(())

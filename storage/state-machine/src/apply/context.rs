@@ -9,11 +9,11 @@ use crate::command::{Command, Conditions};
 use crate::event::{Event, EventBody, Topic};
 use crate::ids::{Revision, RoomId, SpaceId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
-use crate::read::{Reader, Who};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Stop};
-use crate::rows::{Decided, FeedRow, Row, SystemRow, TimersRow};
+use crate::rows::{FeedRow, Row, StoredResult, SystemRow, TimersRow};
 use crate::version::FEEDS;
 use crate::view::{Overlay, View};
 use crate::{codec, locks};
@@ -21,7 +21,7 @@ use crate::{codec, locks};
 pub(crate) struct Context<'a, V: View> {
     pub(crate) state: &'a mut Overlay<V>,
     pub(crate) space: SpaceId,
-    pub(crate) who: Who,
+    pub(crate) caller: AuthenticatedCaller,
     /// The revision that this command's change will have, if it changes anything. See [`Self::next_revision`].
     pub(crate) rev: Revision,
     /// The leader's wall clock, for display only.
@@ -38,29 +38,29 @@ pub(crate) struct Context<'a, V: View> {
     changed: bool,
     /// Whether the command has changed anything in one of its earlier revisions.
     changed_before: bool,
-    keeps_clock: bool,
-    told: Told,
+    persists_clock: bool,
+    emitted: EventBatch,
 }
 
 /// The parts of an envelope other than its command.
-pub(crate) struct Asking {
-    pub(crate) who: Who,
+pub(crate) struct RequestInfo {
+    pub(crate) who: AuthenticatedCaller,
     pub(crate) conditions: Conditions,
     pub(crate) key: Option<String>,
     pub(crate) request_id: String,
 }
 
 /// The effects of a successful command, which `apply` still has to store or pass on.
-pub(crate) struct Finished {
+pub(crate) struct Effects {
     pub(crate) system: SystemRow,
     pub(crate) changed: bool,
-    /// See [`Context::keep_clock`].
-    pub(crate) keeps_clock: bool,
-    pub(crate) told: Told,
+    /// See [`Context::persist_clock`].
+    pub(crate) persists_clock: bool,
+    pub(crate) emitted: EventBatch,
 }
 
 /// The store's revision, version and clocks when a command starts.
-pub(crate) struct Now {
+pub(crate) struct StartState {
     /// The revision that the command's change will have.
     pub(crate) rev: Revision,
     pub(crate) system: SystemRow,
@@ -70,7 +70,7 @@ pub(crate) struct Now {
 
 /// The notifications that a command produces for watchers and the journal.
 #[derive(Debug, Default)]
-pub(crate) struct Told {
+pub(crate) struct EventBatch {
     pub(crate) events: Vec<Event>,
     pub(crate) topics: Vec<Topic>,
     pub(crate) touched: Vec<(Revision, Touched)>,
@@ -78,13 +78,13 @@ pub(crate) struct Told {
 
 /// The result of a successful command.
 #[derive(Debug)]
-pub(crate) struct Done<A> {
+pub(crate) struct Applied<A> {
     pub(crate) answer: A,
     /// Whether the request had already been carried out earlier.
     pub(crate) replayed: bool,
 }
 
-impl<A> Done<A> {
+impl<A> Applied<A> {
     pub(crate) fn new(answer: A) -> Self {
         Self {
             answer,
@@ -93,24 +93,24 @@ impl<A> Done<A> {
     }
 }
 
-/// Like [`Done`], but for a command of any type.
+/// Like [`Applied`], but for a command of any type.
 #[derive(Debug)]
-pub(crate) struct Ran {
+pub(crate) struct AppliedAny {
     pub(crate) response: Response,
     pub(crate) replayed: bool,
     /// The value to store under the command's idempotency key.
-    pub(crate) kept: Option<Decided>,
+    pub(crate) dedup_result: Option<StoredResult>,
 }
 
 impl<'a, V: View> Context<'a, V> {
-    pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, asking: Asking, now: Now) -> Self {
-        let Asking {
+    pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, asking: RequestInfo, now: StartState) -> Self {
+        let RequestInfo {
             who,
             conditions,
             key,
             request_id,
         } = asking;
-        let Now {
+        let StartState {
             rev,
             system,
             version,
@@ -119,7 +119,7 @@ impl<'a, V: View> Context<'a, V> {
         Self {
             state,
             space,
-            who,
+            caller: who,
             rev,
             wall_ms,
             system,
@@ -129,14 +129,14 @@ impl<'a, V: View> Context<'a, V> {
             conditions,
             changed: false,
             changed_before: false,
-            keeps_clock: false,
-            told: Told::default(),
+            persists_clock: false,
+            emitted: EventBatch::default(),
         }
     }
 
     /// Runs a command if the cluster version allows it. It is not enough that this build knows the command, because all
     /// nodes must decide the same. If `keep` is true, the result includes the value to store under the idempotency key.
-    pub(crate) fn run(&mut self, command: Command, keep: bool) -> Result<Ran, Stop> {
+    pub(crate) fn run(&mut self, command: Command, keep: bool) -> Result<AppliedAny, Stop> {
         let (needed, version) = (command.traits().since, self.version);
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());
@@ -145,20 +145,20 @@ impl<'a, V: View> Context<'a, V> {
     }
 
     /// Ends the last revision of a successful command and returns the command's effects.
-    pub(crate) fn finish(mut self) -> Finished {
+    pub(crate) fn finish(mut self) -> Effects {
         self.next_revision();
-        Finished {
+        Effects {
             system: self.system,
             changed: self.changed_before,
-            keeps_clock: self.keeps_clock,
-            told: self.told,
+            persists_clock: self.persists_clock,
+            emitted: self.emitted,
         }
     }
 
     /// Ends the current revision, so that later writes get a new one. Does nothing if the current revision has no
     /// changes, so revisions have no gaps.
     pub(crate) fn next_revision(&mut self) {
-        let Told { events, touched, .. } = &self.told;
+        let EventBatch { events, touched, .. } = &self.emitted;
         let last_named = events
             .last()
             .map(|event| event.rev)
@@ -174,8 +174,8 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Stores the replicated clock even if nothing else changes. A command that starts a ttl without taking a revision
     /// needs this. Otherwise a new leader, which continues from the stored clock, would set the time back.
-    pub(crate) fn keep_clock(&mut self) {
-        self.keeps_clock = true;
+    pub(crate) fn persist_clock(&mut self) {
+        self.persists_clock = true;
     }
 
     /// Clears the request's conditions after they were checked, so that they do not apply to later steps.
@@ -199,7 +199,7 @@ impl<'a, V: View> Context<'a, V> {
     }
 
     /// Reads a row without caching it, for rows that no other command in the entry will need.
-    pub(crate) fn read_once<'k, K: Place<'k>>(&self, key: K) -> Result<Option<K::Row>, Stop> {
+    pub(crate) fn read_uncached<'k, K: RowKey<'k>>(&self, key: K) -> Result<Option<K::Row>, Stop> {
         let value = self.state.get_once(&key.encode(self.space))?;
         Ok(value
             .map(|bytes| K::Row::from_bytes(&bytes))
@@ -207,13 +207,13 @@ impl<'a, V: View> Context<'a, V> {
             .map_err(Fatal::from)?)
     }
 
-    pub(crate) fn put<'k, K: Place<'k>>(&mut self, key: K, row: &K::Row) {
+    pub(crate) fn put<'k, K: RowKey<'k>>(&mut self, key: K, row: &K::Row) {
         self.changed = true;
-        self.put_unseen(key, row);
+        self.put_invisible(key, row);
     }
 
     /// Writes a bookkeeping row. Clients see no change, so the write takes no revision.
-    pub(crate) fn put_unseen<'k, K: Place<'k>>(&mut self, key: K, row: &K::Row) {
+    pub(crate) fn put_invisible<'k, K: RowKey<'k>>(&mut self, key: K, row: &K::Row) {
         let value = row.to_bytes();
         assert!(
             codec::form(&value).is_some_and(|form| u32::from(form) <= self.version),
@@ -223,17 +223,17 @@ impl<'a, V: View> Context<'a, V> {
         self.state.put(key.encode(self.space), value);
     }
 
-    pub(crate) fn delete<'k>(&mut self, key: impl Place<'k>) {
+    pub(crate) fn delete<'k>(&mut self, key: impl RowKey<'k>) {
         self.changed = true;
-        self.delete_unseen(key);
+        self.delete_invisible(key);
     }
 
-    /// See [`Self::put_unseen`].
-    pub(crate) fn delete_unseen<'k>(&mut self, key: impl Place<'k>) {
+    /// See [`Self::put_invisible`].
+    pub(crate) fn delete_invisible<'k>(&mut self, key: impl RowKey<'k>) {
         self.state.delete(key.encode(self.space));
     }
 
-    pub(crate) fn delete_group(&mut self, group: &Group) {
+    pub(crate) fn delete_group(&mut self, group: &KeyGroup) {
         self.changed = true;
         let range = group.range(self.space);
         self.state.delete_range(range.start, range.end);
@@ -246,7 +246,7 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Deletes a group of rows only if it has any. Use it for groups that are usually empty, because every range
     /// deletion slows down later reads.
-    pub(crate) fn delete_if_any(&mut self, group: &Group) -> Result<(), Fatal> {
+    pub(crate) fn delete_if_any(&mut self, group: &KeyGroup) -> Result<(), Fatal> {
         let range = group.range(self.space);
         if !self.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
             self.delete_group(group);
@@ -255,8 +255,8 @@ impl<'a, V: View> Context<'a, V> {
     }
 
     /// Emits an event to the room's current watchers without storing it in the room's feed.
-    pub(crate) fn tell(&mut self, room: RoomId, body: EventBody) {
-        self.told.events.push(Event {
+    pub(crate) fn emit(&mut self, room: RoomId, body: EventBody) {
+        self.emitted.events.push(Event {
             space: self.space,
             room,
             rev: self.rev,
@@ -267,14 +267,14 @@ impl<'a, V: View> Context<'a, V> {
     /// Records a change in the journal, for changes that have no room event.
     pub(crate) fn touch(&mut self, what: Touched) {
         // A sweep may touch the same lock several times in a row.
-        if self.told.touched.last() != Some(&(self.rev, what)) {
-            self.told.touched.push((self.rev, what));
+        if self.emitted.touched.last() != Some(&(self.rev, what)) {
+            self.emitted.touched.push((self.rev, what));
         }
     }
 
     /// Wakes the watchers of a topic.
     pub(crate) fn wake(&mut self, topic: Topic) {
-        self.told.topics.push(topic);
+        self.emitted.topics.push(topic);
     }
 
     /// Returns the replicated clock of the current entry.
@@ -290,9 +290,9 @@ impl<'a, V: View> Context<'a, V> {
     ///
     /// A revision has at most one event per room. It never has both a feed event and new messages in the same room,
     /// because a position inside a revision counts either feed events or messages.
-    pub(crate) fn tell_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
+    pub(crate) fn emit_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
         debug_assert!(
-            self.told
+            self.emitted
                 .events
                 .last()
                 .is_none_or(|event| (event.room, event.rev) != (room, self.rev)),
@@ -308,10 +308,10 @@ impl<'a, V: View> Context<'a, V> {
         );
         if self.version >= FEEDS {
             let mut tail = self.read().tail(room)?;
-            tail.told = Since(self.rev);
+            tail.feed_rev = Since(self.rev);
             self.put(at::RoomTail { room }, &tail);
         }
-        self.tell(room, body);
+        self.emit(room, body);
         Ok(())
     }
 

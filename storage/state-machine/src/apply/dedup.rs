@@ -5,29 +5,29 @@
 //! Some failures are not recorded: invalid requests, unknown callers, and this module's own refusals.
 
 use super::outcome::Response;
-use super::rules::Replay;
+use super::rules::ReplayContext;
 use crate::command::{Command, Idempotency};
 use crate::ids::{SpaceId, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::limits::{DEDUP_RECORDS_MAX, DEDUP_SWEPT_MAX, DEDUP_TTL_MS};
-use crate::read::Who;
+use crate::read::AuthenticatedCaller;
 use crate::refusal::Refusal;
-use crate::rejection::{Code, Fatal, Rejection, settle};
-use crate::rows::{Decided, DedupExpiryRow, DedupRow, Row, SystemRow};
+use crate::rejection::{Code, Fatal, Rejection, split_fatal};
+use crate::rows::{DedupExpiryRow, DedupRow, Row, StoredResult, SystemRow};
 use crate::view::{Overlay, View};
 
 /// The result of looking up an idempotency key.
-pub(super) enum Found {
+pub(super) enum Lookup {
     /// The key is new. Run the command and record its result.
-    New(Ticket),
+    New(NewKey),
     /// The key was used before, with this result.
-    Before(Decided),
+    Replay(StoredResult),
     /// The key was used for a different request, or the table is full.
     Refused(Rejection),
 }
 
 /// The data needed to record a result under a new key.
-pub(super) struct Ticket {
+pub(super) struct NewKey {
     caller: UserId,
     key: String,
     fingerprint: u128,
@@ -40,9 +40,9 @@ pub(super) fn look_up<V: View>(
     state: &Overlay<V>,
     space: SpaceId,
     system: &SystemRow,
-    who: &Who,
+    who: &AuthenticatedCaller,
     idempotency: &Idempotency,
-) -> Result<Found, Fatal> {
+) -> Result<Lookup, Fatal> {
     let key = at::Dedup {
         caller: who.id,
         key: &idempotency.key,
@@ -56,16 +56,16 @@ pub(super) fn look_up<V: View>(
         && record.expires_ms > system.elapsed_ms
     {
         if record.fingerprint != idempotency.fingerprint {
-            return Ok(Found::Refused(Refusal::KeyUsed.into()));
+            return Ok(Lookup::Refused(Refusal::KeyUsed.into()));
         }
-        return Ok(Found::Before(record.decided.clone()));
+        return Ok(Lookup::Replay(record.decided.clone()));
     }
     let sweepable = system.dedup_oldest_ms.is_some_and(|oldest| oldest <= system.elapsed_ms);
     if system.dedup_records >= DEDUP_RECORDS_MAX && record.is_none() && !sweepable {
         let detail = "too many idempotency keys were used in the last 24 hours";
-        return Ok(Found::Refused(Rejection::new(Code::RateLimited, detail)));
+        return Ok(Lookup::Refused(Rejection::new(Code::RateLimited, detail)));
     }
-    Ok(Found::New(Ticket {
+    Ok(Lookup::New(NewKey {
         caller: who.id,
         key: idempotency.key.clone(),
         fingerprint: idempotency.fingerprint,
@@ -74,27 +74,27 @@ pub(super) fn look_up<V: View>(
 }
 
 /// Rebuilds the response for a command that is repeated with the same key.
-pub(super) fn answer_again<V: View>(
+pub(super) fn replay<V: View>(
     command: &Command,
-    decided: Decided,
-    now: &mut Replay<'_, V>,
+    decided: StoredResult,
+    now: &mut ReplayContext<'_, V>,
 ) -> Result<Result<Response, Rejection>, Fatal> {
     match decided {
-        Decided::Refused(rejection) => Ok(Err(rejection)),
-        Decided::RefusedFor(refusal) => Ok(Err(refusal.into())),
-        answered => Ok(settle(command.again(answered, now))?.map_err(Rejection::from)),
+        StoredResult::Refused(rejection) => Ok(Err(rejection)),
+        StoredResult::RefusedFor(refusal) => Ok(Err(refusal.into())),
+        answered => Ok(split_fatal(command.again(answered, now))?.map_err(Rejection::from)),
     }
 }
 
 /// Replaces the provisional result `open` in a record with the final result. Does nothing if the record is gone or
 /// holds a different result.
-pub(crate) fn decide_later<V: View>(
+pub(crate) fn finalize_result<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
     caller: UserId,
     key: &str,
-    open: &Decided,
-    decided: Decided,
+    open: &StoredResult,
+    decided: StoredResult,
 ) -> Result<(), Fatal> {
     let place = at::Dedup { caller, key }.encode(space);
     let record = state.get_once(&place)?.map(|bytes| DedupRow::from_bytes(&bytes));
@@ -118,7 +118,7 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
         key: "",
     }
     .encode(space);
-    let to = Group::all::<at::DedupExpiry>().range(space).end;
+    let to = KeyGroup::all::<at::DedupExpiry>().range(space).end;
     let queue = state.scan(&from, &to, false, DEDUP_SWEPT_MAX + 1)?;
     system.dedup_oldest_ms = None;
     for (n, (place, _)) in queue.into_iter().enumerate() {
@@ -126,7 +126,7 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
             expires_ms,
             caller,
             key,
-        } = Place::decode(&place)?;
+        } = RowKey::decode(&place)?;
         if expires_ms > system.elapsed_ms || n == DEDUP_SWEPT_MAX {
             system.dedup_oldest_ms = Some(expires_ms);
             break;
@@ -139,14 +139,14 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
 }
 
 /// Writes the record and adds it to the end of the expiry queue. It sorts last because the clock never goes back.
-pub(super) fn remember<V: View>(
+pub(super) fn store<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
     system: &mut SystemRow,
-    ticket: Ticket,
-    decided: Decided,
+    ticket: NewKey,
+    decided: StoredResult,
 ) -> Result<(), Fatal> {
-    let Ticket {
+    let NewKey {
         caller,
         key,
         fingerprint,
@@ -236,7 +236,7 @@ mod tests {
 
     /// The counters match what a scan finds while keys are added, expire and are reused, often in the same millisecond.
     #[test]
-    fn counters_are_what_is_there() {
+    fn counters_match_a_scan() {
         let mut memory = Memory::new();
         // A linear congruential generator is random enough here.
         let mut random = 1u64;

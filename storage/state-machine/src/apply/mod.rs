@@ -21,25 +21,25 @@ mod outcome;
 mod rules;
 pub(crate) mod timers;
 
-pub(crate) use access::InRoom;
-use context::{Asking, Now, Told};
-pub(crate) use context::{Context, Done, Ran};
+pub(crate) use access::RoomAccess;
+pub(crate) use context::{Applied, AppliedAny, Context};
+use context::{EventBatch, RequestInfo, StartState};
 pub use outcome::{
-    Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Renewed, Response, SendAnswer,
+    Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Renewed, Response, SendResponse,
     Sent, SentBatch, SessionCreated, ShareRenewed, Swept, VersionRaised,
 };
-pub use rules::{Act, Traits};
-pub(crate) use rules::{Again, Replay, Rules};
+pub use rules::{CommandProperties, TypedCommand};
+pub(crate) use rules::{Idempotent, ReplayContext, Rules};
 
 use crate::audit;
 use crate::command::{Command, EntryMeta, Envelope};
 use crate::ids::{Revision, SpaceId};
-use crate::keys::{Place, at};
+use crate::keys::{RowKey, at};
 use crate::planted::{Bug, is_planted};
 use crate::read::Reader;
-use crate::rejection::{Fatal, Rejection, settle};
+use crate::rejection::{Fatal, Rejection, split_fatal};
 use crate::retention;
-use crate::rows::{Decided, Row, SystemRow};
+use crate::rows::{Row, StoredResult, SystemRow};
 use crate::version::{AUDIT, MODERATION};
 use crate::view::{Overlay, View};
 
@@ -57,44 +57,47 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
     // The replicated clock never goes back, even if a leader stamped an earlier time.
     system.elapsed_ms = system.elapsed_ms.max(stamped_ms);
     let version = Reader { view: &*state, space }.version()?;
-    let outcome = |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, told: Told| Outcome {
-        response,
-        replayed,
-        epoch: system.epoch,
-        revision: system.revision,
-        events: told.events,
-        touched: told.touched,
-        topics: told.topics,
-    };
+    let outcome =
+        |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, told: EventBatch| Outcome {
+            response,
+            replayed,
+            epoch: system.epoch,
+            revision: system.revision,
+            events: told.events,
+            touched: told.touched,
+            topics: told.topics,
+        };
 
     if let Err(rejection) = check::envelope(&mut envelope, version) {
-        return Ok(outcome(Err(rejection), false, &system, Told::default()));
+        return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
     }
-    let who = match settle(Reader { view: &*state, space }.who(&envelope.caller, system.elapsed_ms))? {
+    let who = match split_fatal(Reader { view: &*state, space }.authenticate(&envelope.caller, system.elapsed_ms))? {
         Ok(who) => who,
-        Err(refusal) => return Ok(outcome(Err(refusal.into()), false, &system, Told::default())),
+        Err(refusal) => return Ok(outcome(Err(refusal.into()), false, &system, EventBatch::default())),
     };
     let ticket = match &envelope.idempotency {
         None => None,
         Some(idempotency) => match dedup::look_up(state, space, &system, &who, idempotency)? {
-            dedup::Found::New(ticket) => Some(ticket),
-            dedup::Found::Refused(rejection) => return Ok(outcome(Err(rejection), false, &system, Told::default())),
-            dedup::Found::Before(decided) => {
-                let mut now = Replay {
+            dedup::Lookup::New(ticket) => Some(ticket),
+            dedup::Lookup::Refused(rejection) => {
+                return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
+            }
+            dedup::Lookup::Replay(decided) => {
+                let mut now = ReplayContext {
                     state,
                     space,
                     who: &who,
                     now_ms: system.elapsed_ms,
                 };
-                let again = dedup::answer_again(&envelope.command, decided, &mut now)?;
-                return Ok(outcome(again, true, &system, Told::default()));
+                let again = dedup::replay(&envelope.command, decided, &mut now)?;
+                return Ok(outcome(again, true, &system, EventBatch::default()));
             }
         },
     };
 
     // A transaction writes its own audit records, one for each operation.
     let audit = match version >= AUDIT && !matches!(envelope.command, Command::Transact(_)) {
-        true => audit::Pending::of(
+        true => audit::PendingRecord::of(
             &Reader { view: &*state, space },
             &who,
             &envelope.request_id,
@@ -103,36 +106,38 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         false => None,
     };
     let is_receipt = matches!(envelope.command, Command::PutReceipts(_));
-    let shared = state.shared().filter(|shared| is_receipt && *shared == system.revision);
+    let shared = state
+        .shared_revision()
+        .filter(|shared| is_receipt && *shared == system.revision);
     let savepoint = state.savepoint();
     let key = envelope.idempotency.map(|idempotency| idempotency.key);
-    let now = Now {
+    let now = StartState {
         rev: shared.unwrap_or(Revision(system.revision.0 + 1)),
         system: system.clone(),
         version,
         wall_ms: meta.wall_ms,
     };
-    let asking = Asking {
+    let asking = RequestInfo {
         who,
         conditions: envelope.conditions,
         key,
         request_id: envelope.request_id,
     };
     let mut context = Context::new(state, space, asking, now);
-    let mut result = settle(context.run(envelope.command, ticket.is_some()))?;
+    let mut result = split_fatal(context.run(envelope.command, ticket.is_some()))?;
     let (changed, keeps_clock, told) = match &result {
         Ok(_) => {
             let finished = context.finish();
             state.release(savepoint);
             system = finished.system;
             if finished.changed && is_receipt {
-                state.share(system.revision);
+                state.share_revision(system.revision);
             }
-            (finished.changed, finished.keeps_clock, finished.told)
+            (finished.changed, finished.persists_clock, finished.emitted)
         }
         Err(_) => {
             state.rollback(savepoint);
-            (false, false, Told::default())
+            (false, false, EventBatch::default())
         }
     };
 
@@ -147,16 +152,16 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
     if let Some(ticket) = ticket {
         let decided = match &mut result {
             Ok(ran) => ran
-                .kept
+                .dedup_result
                 .take()
                 .expect("only commands that accept an idempotency key get here with one"),
-            Err(refusal) => Decided::refused(refusal.clone(), version),
+            Err(refusal) => StoredResult::refused(refusal.clone(), version),
         };
-        dedup::remember(state, space, &mut system, ticket, decided)?;
+        dedup::store(state, space, &mut system, ticket, decided)?;
     }
     if changed || keyed || keeps_clock {
         if version >= MODERATION {
-            retention::note_hour(state, space, was_ms, system.elapsed_ms, was_at);
+            retention::record_hour(state, space, was_ms, system.elapsed_ms, was_at);
         }
         state.put(at::System {}.encode(space), system.to_bytes());
     }

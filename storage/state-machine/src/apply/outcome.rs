@@ -207,7 +207,7 @@ macro_rules! either {
 
 either! {
     /// The response to a send: a single message or a batch.
-    SendAnswer { One(Sent), Batch(SentBatch) }
+    SendResponse { One(Sent), Batch(SentBatch) }
 }
 
 either! {
@@ -222,16 +222,16 @@ either! {
 
 /// The part of an outcome that is sent between nodes.
 #[derive(Decode)]
-struct Travelling {
+struct WireOutcome {
     response: Result<Response, Rejection>,
     replayed: bool,
     epoch: Epoch,
     revision: Revision,
 }
 
-/// A borrowed `Travelling`, for encoding.
+/// A borrowed `WireOutcome`, for encoding.
 #[derive(Encode)]
-struct TravellingRef<'a> {
+struct WireOutcomeRef<'a> {
     response: &'a Result<Response, Rejection>,
     replayed: bool,
     epoch: Epoch,
@@ -248,7 +248,7 @@ impl Outcome {
     /// Encodes the outcome without its events. Leaves out fields that are newer than cluster version `version`, because
     /// the receiving node may not know them.
     pub fn encode(&self, version: u32) -> Vec<u8> {
-        let travelling = TravellingRef {
+        let travelling = WireOutcomeRef {
             response: &self.response,
             replayed: self.replayed,
             epoch: self.epoch,
@@ -259,7 +259,7 @@ impl Outcome {
 
     /// Decodes an outcome. Its events, journal changes and topics are empty.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let Travelling {
+        let WireOutcome {
             response,
             replayed,
             epoch,

@@ -6,12 +6,12 @@
 
 use bincode::{Decode, Encode};
 
-use super::context::{Context, Done};
+use super::context::{Applied, Context};
 use super::outcome::Swept;
-use super::rules::{Rules, Traits};
-use crate::keys::{Expiring, Group, Place, at};
+use super::rules::{CommandProperties, Rules};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::limits::TICK_SWEPT_MAX;
-use crate::refusal::RootsOnly;
+use crate::refusal::PrivilegedAction;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{ExpiryRow, TimersRow};
 use crate::version::{BUS, LOCKS_SESSIONS_EDITS};
@@ -21,29 +21,29 @@ use crate::{elections, locks, records, services, sessions};
 /// Adds an item to the expiry queue.
 pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Stop> {
     context.put(at::Expiry { at_ms, what }, &ExpiryRow {});
-    look_at(context, at_ms)
+    schedule_sweep(context, at_ms)
 }
 
 /// Moves an item to a new time in the expiry queue. This is for heartbeats, so it takes no revision.
-pub(crate) fn postpone<V: View>(
+pub(crate) fn reschedule<V: View>(
     context: &mut Context<'_, V>,
     from_ms: u64,
     at_ms: u64,
     what: Expiring,
 ) -> Result<(), Stop> {
-    context.delete_unseen(at::Expiry { at_ms: from_ms, what });
-    context.put_unseen(at::Expiry { at_ms, what }, &ExpiryRow {});
-    context.keep_clock();
+    context.delete_invisible(at::Expiry { at_ms: from_ms, what });
+    context.put_invisible(at::Expiry { at_ms, what }, &ExpiryRow {});
+    context.persist_clock();
     // A shorter ttl can make the item due earlier than before.
-    look_at(context, at_ms)
+    schedule_sweep(context, at_ms)
 }
 
 /// Schedules the next sweep for `at_ms` at the latest.
-fn look_at<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop> {
+fn schedule_sweep<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop> {
     let timers = context.timers()?;
     if timers.next_ms.is_none_or(|next| at_ms < next) {
         let next_ms = Some(at_ms);
-        context.put_unseen(at::Timers {}, &TimersRow { next_ms, ..timers });
+        context.put_invisible(at::Timers {}, &TimersRow { next_ms, ..timers });
     }
     Ok(())
 }
@@ -60,7 +60,7 @@ pub(crate) fn unset<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Exp
 pub struct Tick;
 
 impl Rules for Tick {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: true,
         frees_space: true,
@@ -70,22 +70,22 @@ impl Rules for Tick {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
         tick(context)
     }
 }
 
-fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-    if !context.who.is_root() {
-        return Err(RootsOnly::Sweep.into());
+fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+    if !context.caller.is_root() {
+        return Err(PrivilegedAction::Sweep.into());
     }
     context.check_conditions(None)?;
     if context.version >= BUS {
-        context.keep_clock();
+        context.persist_clock();
     }
     let now_ms = context.now_ms();
     let Some(next_ms) = context.timers()?.next_ms.filter(|next| *next <= now_ms) else {
-        return Ok(Done::new(Swept { more: false }));
+        return Ok(Applied::new(Swept { more: false }));
     };
     let due = due(context, next_ms, TICK_SWEPT_MAX)?;
     for (at_ms, what) in &due {
@@ -112,9 +112,9 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
     let next_ms = due.first().map_or(next_ms, |(at_ms, _)| *at_ms);
     let next_ms = self::due(context, next_ms, 1)?.first().map(|(at_ms, _)| *at_ms);
     let timers = context.timers()?;
-    context.put_unseen(at::Timers {}, &TimersRow { next_ms, ..timers });
+    context.put_invisible(at::Timers {}, &TimersRow { next_ms, ..timers });
     let more = next_ms.is_some_and(|next| next <= now_ms);
-    Ok(Done::new(Swept { more }))
+    Ok(Applied::new(Swept { more }))
 }
 
 /// Returns the first `limit` items of the queue. The queue must have no items before `from_ms`.
@@ -124,10 +124,10 @@ fn due<V: View>(context: &Context<'_, V>, from_ms: u64, limit: usize) -> Result<
         what: Expiring::Lock(crate::ids::LockId(0)),
     }
     .encode(context.space);
-    let to = Group::all::<at::Expiry>().range(context.space).end;
+    let to = KeyGroup::all::<at::Expiry>().range(context.space).end;
     let queue = context.state.scan(&from, &to, false, limit)?;
     let decoded = queue.iter().map(|(key, _)| {
-        let at::Expiry { at_ms, what } = Place::decode(key)?;
+        let at::Expiry { at_ms, what } = RowKey::decode(key)?;
         Ok((at_ms, what))
     });
     Ok(decoded.collect::<Result<_, Fatal>>()?)

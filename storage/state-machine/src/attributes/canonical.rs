@@ -23,13 +23,13 @@ const EXPLAINED_BYTES_MAX: usize = 1 << 10;
 
 /// Returns the canonical form, or `None` if that is longer than `bytes_max` bytes. A value over the limit is dropped at
 /// once. The rest of the text is still read, because a repeated key may replace that value.
-pub(super) fn of(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
+pub(super) fn canonicalize(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
     rewrite(text, bytes_max, Some(usize::MAX)).map_err(|Malformed(at)| explain(text, at))
 }
 
-/// Like `of`, but for a request. Rejects a result that still contains [`EMBEDDING_KEY`], because a later patch could
+/// Like `canonicalize`, but for a request. Rejects a result that still contains [`EMBEDDING_KEY`], because a later patch could
 /// move that key to the front.
-pub(super) fn of_request(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
+pub(super) fn canonicalize_request(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
     let canonical = rewrite(text, bytes_max, Some(EMBEDDINGS_MAX)).map_err(|Malformed(at)| explain(text, at))?;
     match canonical
         .as_ref()
@@ -40,8 +40,8 @@ pub(super) fn of_request(text: &str, bytes_max: usize) -> Result<Option<String>,
     }
 }
 
-/// Like `of`, but without a size limit, and with [`EMBEDDING_KEY`] as an ordinary key.
-pub(super) fn literally(text: &str) -> Result<Option<String>, String> {
+/// Like `canonicalize`, but without a size limit, and with [`EMBEDDING_KEY`] as an ordinary key.
+pub(super) fn canonicalize_literal(text: &str) -> Result<Option<String>, String> {
     rewrite(text, usize::MAX, None).map_err(|Malformed(at)| explain(text, at))
 }
 

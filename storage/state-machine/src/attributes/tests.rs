@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::*;
 
-fn by_tree(text: &str) -> Option<String> {
+fn canonical_by_serde(text: &str) -> Option<String> {
     let mut value: Value = serde_json::from_str(text).ok()?;
     value.sort_all_objects();
     Some(value.to_string())
@@ -60,18 +60,18 @@ proptest! {
     #![proptest_config(Config { cases: 1500, rng_seed: RngSeed::Fixed(44), failure_persistence: None, ..Config::default() })]
 
     #[test]
-    fn the_bytes_are_those_of_the_tree_and_the_limit_is_exact(text in value(), any_limit in 0..60_usize) {
-        let expected = by_tree(&text).unwrap();
+    fn output_matches_serde_json_and_the_limit_is_exact(text in value(), any_limit in 0..60_usize) {
+        let expected = canonical_by_serde(&text).unwrap();
         for limit in [usize::MAX, expected.len(), expected.len() - 1, any_limit] {
             let fitting = Some(expected.clone()).filter(|text| text.len() <= limit);
-            prop_assert_eq!(canonical::of(&text, limit), Ok(fitting));
+            prop_assert_eq!(canonical::canonicalize(&text, limit), Ok(fitting));
         }
         // Rewriting must be idempotent, or patching one field could change a number in another.
-        prop_assert_eq!(canonical::of(&expected, usize::MAX), Ok(Some(expected)));
+        prop_assert_eq!(canonical::canonicalize(&expected, usize::MAX), Ok(Some(expected)));
     }
 
     #[test]
-    fn damaged_text_is_accepted_only_if_the_tree_accepts_it(
+    fn damaged_text_is_accepted_only_if_serde_json_accepts_it(
         text in value(),
         place in any::<prop::sample::Index>(),
         removed in 0..2_usize,
@@ -81,13 +81,13 @@ proptest! {
         let at = place.index(characters.len());
         characters.splice(at..at + removed, added.chars());
         let text: String = characters.into_iter().collect();
-        prop_assert_eq!(canonical::of(&text, usize::MAX).ok().flatten(), by_tree(&text), "{}", text);
-        prop_assert_eq!(canonical::of(&text, 3).is_ok(), by_tree(&text).is_some(), "{}", text);
+        prop_assert_eq!(canonical::canonicalize(&text, usize::MAX).ok().flatten(), canonical_by_serde(&text), "{}", text);
+        prop_assert_eq!(canonical::canonicalize(&text, 3).is_ok(), canonical_by_serde(&text).is_some(), "{}", text);
     }
 
     #[test]
-    fn a_merge_gives_the_bytes_of_the_tree(target in object_of(value()), patch in object_of(value())) {
-        let (target, patch) = (by_tree(&target).unwrap(), by_tree(&patch).unwrap());
+    fn merge_matches_serde_json(target in object_of(value()), patch in object_of(value())) {
+        let (target, patch) = (canonical_by_serde(&target).unwrap(), canonical_by_serde(&patch).unwrap());
         // Using the target as its own patch exercises every nested key.
         for patch in [&patch, &target] {
             let mut expected = serde_json::from_str(&target).unwrap();
@@ -99,17 +99,17 @@ proptest! {
 }
 
 #[test]
-fn the_depth_limit_is_that_of_the_tree() {
+fn depth_limit_matches_serde_json() {
     for depth in [126, 127, 128, 129, 100_000] {
         for (open, close) in [("[", "]"), ("{\"a\":", "}")] {
             let text = format!("{}1{}", open.repeat(depth), close.repeat(depth));
-            assert_eq!(canonical_value(&text).ok(), by_tree(&text), "{depth}");
+            assert_eq!(canonical_value(&text).ok(), canonical_by_serde(&text), "{depth}");
         }
     }
 }
 
 #[test]
-fn the_private_key_of_serde_json_is_read_as_the_tree_reads_it() {
+fn embedding_key_is_read_as_serde_json_reads_it() {
     for text in [
         r#"[{KEY:"{\"b\":1, \"a\":2}"}]"#,
         r#"{KEY:"{"}"#,
@@ -118,13 +118,13 @@ fn the_private_key_of_serde_json_is_read_as_the_tree_reads_it() {
         r#"{"a":2,KEY:"1"}"#,
     ] {
         let text = text.replace("KEY", "\"$serde_json::private::RawValue\"");
-        assert_eq!(canonical_value(&text).ok(), by_tree(&text), "{text}");
+        assert_eq!(canonical_value(&text).ok(), canonical_by_serde(&text), "{text}");
     }
 }
 
 /// A released build may have written any nesting depth to the log.
 #[test]
-fn apply_reads_that_key_at_any_depth_and_a_request_may_not_store_it() {
+fn apply_reads_embedding_key_at_any_depth_but_requests_cannot_store_it() {
     let embed = |text: String| format!(r#"{{"$serde_json::private::RawValue":{}}}"#, serde_json::json!(text));
     let deep = (0..5).fold(r#"{"b":1,"a":2}"#.to_owned(), |text, _| embed(text));
     assert_eq!(canonical_value(&deep).as_deref(), Ok(r#"{"a":2,"b":1}"#));
@@ -135,7 +135,7 @@ fn apply_reads_that_key_at_any_depth_and_a_request_may_not_store_it() {
 
 /// This matters because a failed merge in apply would stop every node.
 #[test]
-fn attributes_that_a_patch_left_with_that_key_first_can_be_patched_again() {
+fn attributes_starting_with_embedding_key_can_be_patched() {
     let stored = merge(Some(r#"{"!":1,"$serde_json::private::RawValue":2}"#), r#"{"!":null}"#).unwrap();
     let patched = merge(Some(&stored), r#"{"a":3}"#);
     assert_eq!(patched.as_deref(), Ok(r#"{"$serde_json::private::RawValue":2,"a":3}"#));

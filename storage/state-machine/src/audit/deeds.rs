@@ -10,22 +10,22 @@ use crate::ids::{Revision, Seq, UserId};
 use crate::messages::NewMessage;
 use crate::purges::Sender;
 
-macro_rules! deeds {
+macro_rules! actions {
     ($($deed:ident = $name:literal;)*) => {
         /// An audited action.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-        pub enum Deed {
+        pub enum AuditAction {
             $($deed,)*
         }
 
-        impl Deed {
+        impl AuditAction {
             /// All actions.
-            pub const ALL: &[Deed] = &[$(Deed::$deed),*];
+            pub const ALL: &[AuditAction] = &[$(AuditAction::$deed),*];
 
             /// Returns the action's name. Programs that read the audit rely on it, so it must never change.
             pub fn name(self) -> &'static str {
                 match self {
-                    $(Deed::$deed => $name,)*
+                    $(AuditAction::$deed => $name,)*
                 }
             }
         }
@@ -33,7 +33,7 @@ macro_rules! deeds {
 }
 
 // Tags are never reused, so add new actions at the end.
-deeds! {
+actions! {
     CreateUser = "user.create";
     UpdateUser = "user.update";
     DeleteUser = "user.delete";
@@ -81,7 +81,7 @@ deeds! {
 
 /// A detail of an audited action. Tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum About {
+pub enum AuditDetail {
     Room(String),
     Message(Seq),
     /// The name of the affected user.
@@ -138,16 +138,16 @@ impl Field {
 /// Not audited are messages (the room's history shows them), users' private data, frequent changes (locks, records,
 /// services, elections), and the nodes' own maintenance. The match is exhaustive so that every new command must be
 /// classified.
-pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
-    let user = |user: &String| About::User(user.clone());
-    let room = |room: &String| About::Room(room.clone());
-    let either = |yes: bool, (one, other): (Deed, Deed)| if yes { one } else { other };
+pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> {
+    let user = |user: &String| AuditDetail::User(user.clone());
+    let room = |room: &String| AuditDetail::Room(room.clone());
+    let either = |yes: bool, (one, other): (AuditAction, AuditAction)| if yes { one } else { other };
     Some(match command {
-        Command::CreateUser(it) => (Deed::CreateUser, vec![user(&it.user)]),
+        Command::CreateUser(it) => (AuditAction::CreateUser, vec![user(&it.user)]),
         Command::UpdateUser(it) => {
             let mut about = vec![user(&it.user)];
-            about.extend(it.name.0.clone().map(About::NewName));
-            about.extend(it.role.0.map(About::UserRole));
+            about.extend(it.name.0.clone().map(AuditDetail::NewName));
+            about.extend(it.role.0.map(AuditDetail::UserRole));
             about.extend(fields(&[
                 (Field::DisplayName, it.display_name != Patch::Keep),
                 (Field::Email, it.email != Patch::Keep),
@@ -155,30 +155,36 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
                 (Field::Attributes, it.attributes != Patch::Keep),
                 (Field::Avatar, it.avatar.0 != Patch::Keep),
             ]));
-            (Deed::UpdateUser, about)
+            (AuditAction::UpdateUser, about)
         }
-        Command::DeleteUser(it) => (Deed::DeleteUser, vec![user(&it.user)]),
-        Command::CreateSession(it) => (Deed::SignIn, vec![user(&it.user)]),
-        Command::SignInAs(it) => (Deed::SignIn, vec![About::Identity(it.identity.clone())]),
-        Command::EndSession(_) => (Deed::SignOut, vec![]),
-        Command::OpenSession(it) => (Deed::OpenSession, vec![user(&it.user)]),
-        Command::ProlongSession(it) => (Deed::ProlongSession, vec![About::Identity(it.identity.clone())]),
+        Command::DeleteUser(it) => (AuditAction::DeleteUser, vec![user(&it.user)]),
+        Command::CreateSession(it) => (AuditAction::SignIn, vec![user(&it.user)]),
+        Command::SignInAs(it) => (AuditAction::SignIn, vec![AuditDetail::Identity(it.identity.clone())]),
+        Command::EndSession(_) => (AuditAction::SignOut, vec![]),
+        Command::OpenSession(it) => (AuditAction::OpenSession, vec![user(&it.user)]),
+        Command::ProlongSession(it) => (
+            AuditAction::ProlongSession,
+            vec![AuditDetail::Identity(it.identity.clone())],
+        ),
         Command::EndOneSession(it) => {
             let about = it.user.as_ref().map(user).into_iter();
-            (Deed::EndSession, about.chain([About::Session(it.session)]).collect())
+            (
+                AuditAction::EndSession,
+                about.chain([AuditDetail::Session(it.session)]).collect(),
+            )
         }
-        Command::AllowPassword(it) => (Deed::AllowPassword, vec![user(&it.user)]),
-        Command::SetPassword(it) => (Deed::SetPassword, vec![user(&it.user)]),
+        Command::AllowPassword(it) => (AuditAction::AllowPassword, vec![user(&it.user)]),
+        Command::SetPassword(it) => (AuditAction::SetPassword, vec![user(&it.user)]),
         Command::LinkIdentity(it) => {
-            let about = vec![user(&it.user), About::Identity(it.identity.clone())];
-            (Deed::AddIdentity, about)
+            let about = vec![user(&it.user), AuditDetail::Identity(it.identity.clone())];
+            (AuditAction::AddIdentity, about)
         }
         Command::UnlinkIdentity(it) => {
-            let about = vec![user(&it.user), About::Identity(it.identity.clone())];
-            (Deed::RemoveIdentity, about)
+            let about = vec![user(&it.user), AuditDetail::Identity(it.identity.clone())];
+            (AuditAction::RemoveIdentity, about)
         }
-        Command::CreateRoom(it) => (Deed::CreateRoom, vec![room(&it.room)]),
-        Command::OpenDirect(it) => (Deed::CreateRoom, vec![user(&it.user)]),
+        Command::CreateRoom(it) => (AuditAction::CreateRoom, vec![room(&it.room)]),
+        Command::OpenDirect(it) => (AuditAction::CreateRoom, vec![user(&it.user)]),
         Command::UpdateRoom(it) => {
             let changed = fields(&[
                 (Field::Title, it.title != Patch::Keep),
@@ -186,60 +192,75 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
                 (Field::Join, it.join.0 != Patch::Keep),
                 (Field::Retention, it.retention.0 != Patch::Keep),
             ]);
-            (Deed::UpdateRoom, [room(&it.room)].into_iter().chain(changed).collect())
+            (
+                AuditAction::UpdateRoom,
+                [room(&it.room)].into_iter().chain(changed).collect(),
+            )
         }
-        Command::DeleteRoom(it) => (Deed::DeleteRoom, vec![room(&it.room)]),
+        Command::DeleteRoom(it) => (AuditAction::DeleteRoom, vec![room(&it.room)]),
         Command::PutMember(it) => {
             let mut about = vec![room(&it.room), user(&it.user)];
-            about.extend(it.role.map(About::RoomRole));
-            (Deed::PutMember, about)
+            about.extend(it.role.map(AuditDetail::RoomRole));
+            (AuditAction::PutMember, about)
         }
-        Command::RemoveMember(it) => (Deed::RemoveMember, vec![room(&it.room), user(&it.user)]),
+        Command::RemoveMember(it) => (AuditAction::RemoveMember, vec![room(&it.room), user(&it.user)]),
         Command::BanUser(it) => {
-            let deed = either(it.ban.is_some(), (Deed::PutBan, Deed::RemoveBan));
+            let deed = either(it.ban.is_some(), (AuditAction::PutBan, AuditAction::RemoveBan));
             (deed, vec![room(&it.room), user(&it.user)])
         }
         Command::Invite(it) => {
-            let deed = either(it.invited, (Deed::PutInvitation, Deed::RemoveInvitation));
+            let deed = either(it.invited, (AuditAction::PutInvitation, AuditAction::RemoveInvitation));
             (deed, vec![room(&it.room), user(&it.user)])
         }
-        Command::EditMessage(it) => (Deed::EditMessage, vec![room(&it.room), About::Message(it.seq)]),
-        Command::RedactMessage(it) => (Deed::RedactMessage, vec![room(&it.room), About::Message(it.seq)]),
+        Command::EditMessage(it) => (
+            AuditAction::EditMessage,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
+        Command::RedactMessage(it) => (
+            AuditAction::RedactMessage,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
         Command::RedactAllOf(it) => {
             let sender = match &it.sender {
                 Sender::Name(name) => user(name),
-                Sender::Id(id) => About::UserId(*id),
+                Sender::Id(id) => AuditDetail::UserId(*id),
             };
-            (Deed::RedactAllOf, vec![room(&it.room), sender])
+            (AuditAction::RedactAllOf, vec![room(&it.room), sender])
         }
         Command::PinMessage(it) => {
-            let deed = either(it.pinned, (Deed::PinMessage, Deed::UnpinMessage));
-            (deed, vec![room(&it.room), About::Message(it.seq)])
+            let deed = either(it.pinned, (AuditAction::PinMessage, AuditAction::UnpinMessage));
+            (deed, vec![room(&it.room), AuditDetail::Message(it.seq)])
         }
-        Command::ReportMessage(it) => (Deed::CreateReport, vec![room(&it.room), About::Message(it.seq)]),
-        Command::CloseReport(it) => (Deed::CloseReport, vec![About::Report(it.report)]),
+        Command::ReportMessage(it) => (
+            AuditAction::CreateReport,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
+        Command::CloseReport(it) => (AuditAction::CloseReport, vec![AuditDetail::Report(it.report)]),
         Command::SendMessages(it) if it.messages.iter().any(is_imported) => {
             let sender = it.messages.first().and_then(|message| message.sender.as_ref());
             let is_one = it.messages.iter().all(|message| message.sender.as_ref() == sender);
             let sender = sender.filter(|_| is_one).map(user);
             (
-                Deed::ImportMessages,
+                AuditAction::ImportMessages,
                 [room(&it.room)].into_iter().chain(sender).collect(),
             )
         }
-        Command::BreakLock(it) => (Deed::BreakLock, vec![About::Lock(it.lock.clone())]),
-        Command::PutGroup(it) => (Deed::PutGroup, named(&it.group, it.wanted.room.as_ref())),
-        Command::PutHook(it) => (Deed::PutHook, named(&it.hook, it.wanted.room.as_ref())),
+        Command::BreakLock(it) => (AuditAction::BreakLock, vec![AuditDetail::Lock(it.lock.clone())]),
+        Command::PutGroup(it) => (AuditAction::PutGroup, named(&it.group, it.wanted.room.as_ref())),
+        Command::PutHook(it) => (AuditAction::PutHook, named(&it.hook, it.wanted.room.as_ref())),
         Command::DeleteQueue(it) => {
-            let deed = either(it.queue.kind == QueueKind::Group, (Deed::DeleteGroup, Deed::DeleteHook));
+            let deed = either(
+                it.queue.kind == QueueKind::Group,
+                (AuditAction::DeleteGroup, AuditAction::DeleteHook),
+            );
             (deed, named(&it.queue.name, None))
         }
-        Command::AddIncoming(it) => (Deed::AddIncoming, named(&it.name, Some(&it.room))),
-        Command::DeleteIncoming(it) => (Deed::DeleteIncoming, named(&it.name, Some(&it.room))),
+        Command::AddIncoming(it) => (AuditAction::AddIncoming, named(&it.name, Some(&it.room))),
+        Command::DeleteIncoming(it) => (AuditAction::DeleteIncoming, named(&it.name, Some(&it.room))),
         // Used only if the transaction is refused. In a successful one, each operation gets its own record.
         Command::Transact(it) => {
             it.then.iter().chain(&it.otherwise).find_map(of_command)?;
-            (Deed::Transact, vec![])
+            (AuditAction::Transact, vec![])
         }
         Command::ShareLock(_)
         | Command::PutRecord(_)
@@ -284,18 +305,18 @@ fn is_imported(message: &NewMessage) -> bool {
     message.sender.is_some() || message.sent_at_ms.is_some()
 }
 
-fn named(name: &str, room: Option<&String>) -> Vec<About> {
-    let room = room.cloned().map(About::Room);
-    room.into_iter().chain([About::Name(name.to_owned())]).collect()
+fn named(name: &str, room: Option<&String>) -> Vec<AuditDetail> {
+    let room = room.cloned().map(AuditDetail::Room);
+    room.into_iter().chain([AuditDetail::Name(name.to_owned())]).collect()
 }
 
-fn fields(changed: &[(Field, bool)]) -> Option<About> {
+fn fields(changed: &[(Field, bool)]) -> Option<AuditDetail> {
     let changed: Vec<Field> = changed
         .iter()
         .filter(|(_, yes)| *yes)
         .map(|(field, _)| *field)
         .collect();
-    (!changed.is_empty()).then_some(About::Fields(changed))
+    (!changed.is_empty()).then_some(AuditDetail::Fields(changed))
 }
 
 #[cfg(test)]
@@ -305,8 +326,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_deed_has_a_name_of_its_own() {
-        let names: BTreeSet<&str> = Deed::ALL.iter().map(|deed| deed.name()).collect();
-        assert_eq!(names.len(), Deed::ALL.len());
+    fn action_names_are_unique() {
+        let names: BTreeSet<&str> = AuditAction::ALL.iter().map(|deed| deed.name()).collect();
+        assert_eq!(names.len(), AuditAction::ALL.len());
     }
 }

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 /// The request id of commands that a node issues on its own. They are not audited. Clients cannot use this id, because
 /// their request ids cannot contain spaces.
-pub const OF_THE_NODE: &str = "the node";
+pub const INTERNAL_REQUEST_ID: &str = "the node";
 
 /// The origin of a request. It is appended as text to the envelope's `request_id`. The envelope format therefore stays
 /// the same, and nodes of every build can forward it. Nothing is appended while no node exports the audit.
@@ -23,7 +23,7 @@ pub struct Origin {
     pub is_stranger: bool,
 }
 
-const STRANGER: &str = "stranger";
+const UNAUTHENTICATED_MARKER: &str = "stranger";
 
 impl Origin {
     /// Parses the output of [`fmt::Display`]. A text without spaces is a plain request id.
@@ -33,7 +33,7 @@ impl Origin {
             request_id: parts.next().unwrap_or_default().to_owned(),
             node: parts.next().and_then(|node| node.parse().ok()),
             address: parts.next().and_then(|address| address.parse().ok()),
-            is_stranger: parts.next() == Some(STRANGER),
+            is_stranger: parts.next() == Some(UNAUTHENTICATED_MARKER),
         }
     }
 }
@@ -48,7 +48,7 @@ impl fmt::Display for Origin {
             None => f.write_str(" -")?,
         }
         match self.is_stranger {
-            true => write!(f, " {STRANGER}"),
+            true => write!(f, " {UNAUTHENTICATED_MARKER}"),
             false => Ok(()),
         }
     }
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn origin_round_trips() {
         let origin = |node, address: Option<&str>, is_stranger| Origin {
             request_id: "r-1".to_owned(),
             node,

@@ -10,7 +10,7 @@ use super::{ChangeKind, Filter, kind_of};
 use crate::apply::Context;
 use crate::ids::{Revision, SpaceId};
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::read::Reader;
 use crate::rejection::Fatal;
 use crate::rows::Row;
@@ -37,7 +37,7 @@ fn key(kind: ChangeKind, rev: Revision) -> at::KindBlock {
 /// Starts the index. It does not cover earlier changes.
 pub(crate) fn begin<V: View>(context: &mut Context<'_, V>) {
     let after = context.system.revision;
-    context.put_unseen(at::KindIndexStart {}, &KindIndexStartRow { after });
+    context.put_invisible(at::KindIndexStart {}, &KindIndexStartRow { after });
 }
 
 /// Adds the changes of one log entry to the index.
@@ -85,7 +85,7 @@ pub(super) fn skip<V: View + ?Sized>(
     let mut blocks = BTreeSet::new();
     for &kind in kinds {
         let from = key(kind, Revision(seen.0 + 1)).encode(read.space);
-        let to = Group::of::<at::KindBlock>(kind as u32).range(read.space).end;
+        let to = KeyGroup::of::<at::KindBlock>(kind as u32).range(read.space).end;
         if let Some((found, _)) = read.view.scan(&from, &to, false, 1)?.pop() {
             blocks.insert(at::KindBlock::decode(&found)?.block);
         }

@@ -1,23 +1,23 @@
 //! Adds the current content to the items of the change feed.
 
-use super::{Item, Named};
+use super::{Item, NamedObject};
 use crate::entity::User;
 use crate::ids::{Revision, RoomId, UserId};
 use crate::journal::Touched;
 use crate::keys::at;
-use crate::query::{Ask, State, is_long};
+use crate::query::{QueryContext, TypedQuery, is_long};
 use crate::read::Reader;
-use crate::receipts::MemberReading;
+use crate::receipts::MemberReceipts;
 use crate::records::{self, Record};
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::stream::{RoomChangeBody, told_at};
+use crate::stream::{RoomChangeBody, feed_event_at};
 use crate::view::View;
 
 /// The size limit of a response. The change that reaches the limit is still included.
 const BYTES_MAX: usize = 4 << 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shown {
+pub struct ChangeView {
     pub item: Item,
     /// The room's name. `None` if the change has no room, or if the name is no longer known.
     pub room: Option<String>,
@@ -29,7 +29,7 @@ pub enum Content {
     /// A change in a room, in the same form as in the room's stream.
     InRoom(RoomChangeBody),
     RoomDeleted(RoomId),
-    Receipt(MemberReading),
+    Receipt(MemberReceipts),
     /// The user, without the e-mail address.
     User(Box<User>),
     UserDeleted(UserId),
@@ -74,12 +74,12 @@ impl Content {
 /// Returns the contents of the items, in order. It always includes the first item, and stops once the response reaches
 /// 4 MiB. For admins and services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ShowChanges<'a> {
+pub struct RenderChanges<'a> {
     pub items: &'a [Item],
 }
 
-impl Ask for ShowChanges<'_> {
-    type Answer = Vec<Shown>;
+impl TypedQuery for RenderChanges<'_> {
+    type Answer = Vec<ChangeView>;
 
     fn may_take_long(&self) -> bool {
         is_long(u32::try_from(self.items.len()).unwrap_or(u32::MAX))
@@ -89,23 +89,23 @@ impl Ask for ShowChanges<'_> {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Vec<Shown>, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Vec<ChangeView>, Stop> {
         who.check_bus()?;
-        Ok(show_some(read, system.elapsed_ms, self.items)?)
+        Ok(render_up_to_limit(read, system.elapsed_ms, self.items)?)
     }
 }
 
-pub(super) fn show_some<V: View + ?Sized>(
+pub(super) fn render_up_to_limit<V: View + ?Sized>(
     read: &Reader<'_, V>,
     now_ms: u64,
     items: &[Item],
-) -> Result<Vec<Shown>, Fatal> {
+) -> Result<Vec<ChangeView>, Fatal> {
     let (mut shown, mut bytes) = (Vec::with_capacity(items.len()), 0);
     for &item in items {
         let rev = item.position.revision;
         let room = match (item.touched, item.room()) {
             (Touched::RoomDeleted { .. }, _) => match read.row(at::Named { rev, index: 0 })?.map(|row| row.named) {
-                Some(Named::DeletedRoom { room }) => Some(room),
+                Some(NamedObject::DeletedRoom { room }) => Some(room),
                 _ => None,
             },
             (_, Some(room)) => read.row(at::Room { room })?.map(|row| row.name),
@@ -118,7 +118,7 @@ pub(super) fn show_some<V: View + ?Sized>(
         };
         let content = content.unwrap_or(Content::Gone);
         bytes += content.bytes();
-        shown.push(Shown { item, room, content });
+        shown.push(ChangeView { item, room, content });
         if bytes >= BYTES_MAX {
             break;
         }
@@ -142,9 +142,9 @@ fn in_room<V: View + ?Sized>(
                 return Ok(None);
             };
             let (member, tail) = (read.member(room, user, &row.name)?, read.tail(room)?);
-            member.map(|member| Content::Receipt(MemberReading::of(row.name, &tail, &member)))
+            member.map(|member| Content::Receipt(MemberReceipts::of(row.name, &tail, &member)))
         }
-        _ => told_at(read, room, name, rev)?.map(Content::InRoom),
+        _ => feed_event_at(read, room, name, rev)?.map(Content::InRoom),
     })
 }
 
@@ -168,13 +168,15 @@ fn outside_rooms<V: View + ?Sized>(
         Touched::Invitation { user } => account(user, "invitations"),
         Touched::Lock { lock } => read.row(at::Lock { lock })?.map(|row| Content::Lock(row.name)),
         Touched::Named { index } => match read.row(at::Named { rev, index })?.map(|row| row.named) {
-            Some(Named::Record { collection, key }) => Some(match records::find(read, &collection, &key, now_ms)? {
-                Some(record) => Content::Record(record),
-                None => Content::RecordDeleted { collection, key },
-            }),
-            Some(Named::Service { service, instance }) => Some(Content::Service { service, instance }),
-            Some(Named::Election { election }) => Some(Content::Election(election)),
-            Some(Named::DeletedRoom { .. }) | None => None,
+            Some(NamedObject::Record { collection, key }) => {
+                Some(match records::find(read, &collection, &key, now_ms)? {
+                    Some(record) => Content::Record(record),
+                    None => Content::RecordDeleted { collection, key },
+                })
+            }
+            Some(NamedObject::Service { service, instance }) => Some(Content::Service { service, instance }),
+            Some(NamedObject::Election { election }) => Some(Content::Election(election)),
+            Some(NamedObject::DeletedRoom { .. }) | None => None,
         },
         _ => Some(Content::Nothing),
     })

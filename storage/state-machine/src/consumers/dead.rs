@@ -3,13 +3,13 @@
 use bincode::{Decode, Encode};
 
 use super::window::{Pending, WindowRow};
-use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_within};
-use crate::apply::{Again, Context, Done, Replay, Rules, Traits};
+use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_range};
+use crate::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::ids::{Position, Revision};
-use crate::keys::{Group, at};
+use crate::keys::{KeyGroup, at};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, Row};
+use crate::rows::{Row, StoredResult};
 use crate::version::BUS;
 use crate::view::View;
 
@@ -26,7 +26,7 @@ pub(super) fn key(queue: Revision, position: Position) -> at::Dead {
     at::Dead { queue, rev, index }
 }
 
-pub(super) fn bury<V: View>(
+pub(super) fn add_dead_letters<V: View>(
     context: &mut Context<'_, V>,
     queue: Revision,
     window: &mut WindowRow,
@@ -36,12 +36,12 @@ pub(super) fn bury<V: View>(
         let key = key(queue, failed.item.position);
         // A group that was rewound can fail on the same change again.
         window.counters.dead += u64::from(context.read().row(key)?.is_none());
-        context.put_unseen(key, &DeadRow { failed });
+        context.put_invisible(key, &DeadRow { failed });
     }
     let over = window.counters.dead.saturating_sub(DEAD_MAX);
     if over > 0 {
         for dropped in oldest(context, queue, over as usize)? {
-            forget(context, queue, window, &dropped);
+            remove(context, queue, window, &dropped);
             window.counters.dropped += 1;
         }
     }
@@ -49,14 +49,14 @@ pub(super) fn bury<V: View>(
 }
 
 fn oldest<V: View>(context: &Context<'_, V>, queue: Revision, limit: usize) -> Result<Vec<Pending>, Fatal> {
-    let range = Group::of::<at::Dead>(queue).range(context.space);
+    let range = KeyGroup::of::<at::Dead>(queue).range(context.space);
     let pairs = context.state.scan(&range.start, &range.end, false, limit)?;
     let decoded = pairs.iter().map(|(_, value)| Ok(DeadRow::from_bytes(value)?.failed));
     decoded.collect()
 }
 
-fn forget<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut WindowRow, dead: &Pending) {
-    context.delete_unseen(key(queue, dead.item.position));
+fn remove<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut WindowRow, dead: &Pending) {
+    context.delete_invisible(key(queue, dead.item.position));
     window.counters.dead -= 1;
 }
 
@@ -77,7 +77,7 @@ pub struct Requeued {
 }
 
 impl Rules for Requeue {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: true,
         frees_space: true,
@@ -85,14 +85,14 @@ impl Rules for Requeue {
 
     fn check(&mut self) -> Result<(), Rejection> {
         let count = self.positions.as_ref().map_or(0, Vec::len);
-        check_within("the number of positions", count, 0..=DELIVERIES_MAX as usize)?;
+        check_range("the number of positions", count, 0..=DELIVERIES_MAX as usize)?;
         self.queue.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Requeued>, Stop> {
-        let row = self.queue.find(&context.read(), &context.who)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Requeued>, Stop> {
+        let row = self.queue.find(&context.read(), &context.caller)?;
         context.check_conditions(Some(row.rev))?;
-        let mut window = context.read().must(at::Window { queue: row.id })?;
+        let mut window = context.read().require(at::Window { queue: row.id })?;
         let positions = match self.positions {
             Some(positions) => positions,
             None => {
@@ -104,17 +104,17 @@ impl Rules for Requeue {
         for position in positions {
             let is_it = |it: &&Pending| it.item.position == position;
             let item = if let Some(DeadRow { failed }) = context.read().row(key(row.id, position))? {
-                forget(context, row.id, &mut window, &failed);
+                remove(context, row.id, &mut window, &failed);
                 failed.item
             } else if window.pending().any(|it| is_it(&it)) {
-                window.end_rests();
+                window.clear_retry_delays();
                 continue;
             } else {
                 let delivered = window.delivered.iter().find(is_it);
                 delivered.ok_or(QueueRefusal::NoLetter { position })?.item
             };
             // The filter has changed since the delivery. The hook's creator may no longer have access to that room.
-            if !row.filter.admits(&item) {
+            if !row.filter.matches(&item) {
                 window.counters.dropped += 1;
                 continue;
             }
@@ -122,23 +122,23 @@ impl Rules for Requeue {
                 let pending_max = PENDING_MAX as u64;
                 return Err(QueueRefusal::WindowFull { pending_max }.into());
             }
-            window.admit(item, context.now_ms());
+            window.insert(item, context.now_ms());
             requeued += 1;
         }
         super::save_window(context, &self.queue, &row, &window);
         let left = window.counters.dead;
-        Ok(Done::new(Requeued { requeued, left }))
+        Ok(Applied::new(Requeued { requeued, left }))
     }
 }
 
-impl Again for Requeue {
-    fn keep(answer: &Requeued, _now_ms: u64) -> Decided {
-        Decided::Requeued(*answer)
+impl Idempotent for Requeue {
+    fn to_record(answer: &Requeued, _now_ms: u64) -> StoredResult {
+        StoredResult::Requeued(*answer)
     }
 
-    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<Requeued, Stop> {
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<Requeued, Stop> {
         match kept {
-            Decided::Requeued(answer) => Ok(answer),
+            StoredResult::Requeued(answer) => Ok(answer),
             _ => Err(Refusal::KeyUsed.into()),
         }
     }

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use bincode::{Decode, Encode};
 
 use super::window::{Delivery, DeliveryId, Lost, Nack, Runner, WindowRow};
-use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_within, dead};
-use crate::apply::{Changed, Context, Done, Rules, Traits};
-use crate::changes::{self, Start, Walked};
+use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_range, dead};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::changes::{self, ScanProgress, Start};
 use crate::ids::{Position, Revision};
 use crate::keys::at;
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::version::BUS;
 use crate::view::View;
@@ -24,16 +24,16 @@ pub const DELIVERIES_MAX: u32 = 1000;
 /// The maximum length of each list in a `SettleDeliveries`.
 const SETTLED_MAX: usize = super::PENDING_MAX;
 /// The maximum number of revisions that a take scans. A take runs in apply, so it delays the writes behind it.
-pub(crate) const TAKE_LOOKS_MAX: usize = 1024;
+pub(crate) const TAKE_SCAN_MAX: usize = 1024;
 /// A peek that finds nothing in this many revisions requests a take. The take advances the cursor, so the next peek
 /// starts after them.
-const PEEK_LOOKS_MAX: usize = 128;
+const PEEK_SCAN_MAX: usize = 128;
 /// A peek also requests a take if it skipped this many revisions without reading them. This is less than the interval
 /// between two wake-ups of a waiting queue, so every wake-up advances the cursor.
-const PASSED_OVER_MAX: u64 = changes::WAKE_EVERY / 2;
+const SKIPPED_REVISIONS_MAX: u64 = changes::WAKE_INTERVAL_REVISIONS / 2;
 /// A peek also requests a take if the unwanted changes after the cursor are this old. Otherwise the journal would be
 /// trimmed past the cursor, and the queue would report lost changes.
-const PASSED_OVER_MS_MAX: u64 = 60_000;
+const SKIPPED_AGE_MS_MAX: u64 = 60_000;
 
 /// Leases the next changes of a queue.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -56,7 +56,7 @@ pub struct Taken {
 }
 
 impl Rules for TakeDeliveries {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: true,
         // A take overwrites the existing window row.
@@ -64,7 +64,7 @@ impl Rules for TakeDeliveries {
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
-        check_within("max", self.max, 1..=DELIVERIES_MAX)?;
+        check_range("max", self.max, 1..=DELIVERIES_MAX)?;
         if self.runner.is_some() != (self.queue.kind == QueueKind::Hook) {
             return Err(Rejection::new(
                 Code::BadRequest,
@@ -74,45 +74,45 @@ impl Rules for TakeDeliveries {
         self.queue.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Taken>, Stop> {
-        let (row, before) = open(&context.read(), &context.who, &self.queue)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Taken>, Stop> {
+        let (row, before) = open(&context.read(), &context.caller, &self.queue)?;
         context.check_conditions(Some(row.rev))?;
         if before.runner.map(|old| old.term) > self.runner.map(|new| new.term) {
             return Err(QueueRefusal::NotTheRunner.into());
         }
-        if !hooks::goes_on(context, &self.queue, &row)? {
-            return Ok(Done::new(Taken::default()));
+        if !hooks::may_deliver(context, &self.queue, &row)? {
+            return Ok(Applied::new(Taken::default()));
         }
         let (now_ms, mut window) = (context.now_ms(), before.clone());
         if window.runner != self.runner {
             window.change_runner(self.runner);
         }
         let failed = window.expire(now_ms, row.attempts_max);
-        dead::bury(context, row.id, &mut window, failed)?;
+        dead::add_dead_letters(context, row.id, &mut window, failed)?;
         let until_ms = now_ms.saturating_add(row.visibility_ms);
-        if !window.prolong(self.taker, until_ms) {
+        if !window.extend_leases(self.taker, until_ms) {
             let max = self.max as usize;
-            if fill(&context.read(), &row, &mut window, (max, TAKE_LOOKS_MAX), now_ms)?.is_none() {
+            if fill(&context.read(), &row, &mut window, (max, TAKE_SCAN_MAX), now_ms)?.is_none() {
                 let (from, to) = (window.cursor, Start::Oldest.position(&context.read(), &context.system)?);
                 (window.cursor, window.lost) = (to, Some((Lost { from, to }, self.taker)));
-                fill(&context.read(), &row, &mut window, (max, TAKE_LOOKS_MAX), now_ms)?;
+                fill(&context.read(), &row, &mut window, (max, TAKE_SCAN_MAX), now_ms)?;
             }
             window.lease(max, self.taker, now_ms, until_ms);
         }
         let deliveries = window.leased(row.id, self.taker);
         let lost = lost_of(&window, self.taker);
-        if is_over(&context.read(), context.system.revision, &row, &window)? {
+        if is_finished_hook(&context.read(), context.system.revision, &row, &window)? {
             super::delete(context, &self.queue, &row)?;
         } else if window != before {
             super::save_window(context, &self.queue, &row, &window);
         }
-        context.keep_clock();
-        Ok(Done::new(Taken { deliveries, lost }))
+        context.persist_clock();
+        Ok(Applied::new(Taken { deliveries, lost }))
     }
 }
 
 /// Returns whether the queue is a hook of a deleted room that has nothing left to deliver.
-fn is_over<V: View + ?Sized>(
+fn is_finished_hook<V: View + ?Sized>(
     read: &Reader<'_, V>,
     now: Revision,
     row: &QueueRow,
@@ -131,12 +131,16 @@ fn lost_of(window: &WindowRow, taker: u128) -> Option<Lost> {
 }
 
 /// Returns the queue and its window, if the caller may take its deliveries.
-fn open<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, queue: &Queue) -> Result<(QueueRow, WindowRow), Stop> {
+fn open<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    queue: &Queue,
+) -> Result<(QueueRow, WindowRow), Stop> {
     let row = queue.find(read, who)?;
     if queue.kind == QueueKind::Hook && !who.is_root() {
         return Err(QueueRefusal::NotTheRunner.into());
     }
-    let window = read.must(at::Window { queue: row.id })?;
+    let window = read.require(at::Window { queue: row.id })?;
     Ok((row, window))
 }
 
@@ -148,17 +152,17 @@ fn fill<V: View + ?Sized>(
     window: &mut WindowRow,
     (wanted, looked_max): (usize, usize),
     now_ms: u64,
-) -> Result<Option<Walked>, Fatal> {
+) -> Result<Option<ScanProgress>, Fatal> {
     let (mut ready, mut space) = (window.ready(now_ms), window.space());
     if ready >= wanted || space == 0 {
-        return Ok(Some(Walked {
+        return Ok(Some(ScanProgress {
             next: window.cursor,
             more: false,
             first_at_ms: None,
         }));
     }
-    let walked = changes::walk(read, (window.cursor, &row.filter), looked_max, |item| {
-        ready += usize::from(window.admit(item, now_ms));
+    let walked = changes::scan(read, (window.cursor, &row.filter), looked_max, |item| {
+        ready += usize::from(window.insert(item, now_ms));
         space -= 1;
         ready < wanted && space > 0
     })?;
@@ -180,7 +184,7 @@ pub struct SettleDeliveries {
 }
 
 impl Rules for SettleDeliveries {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
         frees_space: true,
@@ -188,16 +192,16 @@ impl Rules for SettleDeliveries {
 
     fn check(&mut self) -> Result<(), Rejection> {
         let longest = self.acks.len().max(self.nacks.len()).max(self.unsent.len());
-        check_within("the number of ids", longest, 0..=SETTLED_MAX)?;
+        check_range("the number of ids", longest, 0..=SETTLED_MAX)?;
         for nack in &self.nacks {
-            check_within("delay_ms", nack.delay_ms, 0..=*VISIBILITY_MS.end())?;
+            check_range("delay_ms", nack.delay_ms, 0..=*VISIBILITY_MS.end())?;
             fields::optional(&nack.reason, fields::reason)?;
         }
         self.queue.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        let (row, before) = open(&context.read(), &context.who, &self.queue)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (row, before) = open(&context.read(), &context.caller, &self.queue)?;
         context.check_conditions(Some(row.rev))?;
         let numbers = |ids: &[DeliveryId]| -> BTreeSet<u64> {
             let ours = ids.iter().filter(|id| id.queue == row.id);
@@ -207,14 +211,14 @@ impl Rules for SettleDeliveries {
         let nacks = nacks.map(|nack| (nack.id.number, nack)).collect();
         let mut window = before.clone();
         window.ack(&numbers(&self.acks), row.hook.is_some());
-        window.take_back(&numbers(&self.unsent));
+        window.cancel(&numbers(&self.unsent));
         let failed = window.nack(&nacks, context.now_ms(), row.attempts_max);
-        dead::bury(context, row.id, &mut window, failed)?;
+        dead::add_dead_letters(context, row.id, &mut window, failed)?;
         if window != before {
             super::save_window(context, &self.queue, &row, &window);
-            context.keep_clock();
+            context.persist_clock();
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -238,7 +242,7 @@ pub enum Peeked {
     },
 }
 
-impl Ask for Peek {
+impl TypedQuery for Peek {
     type Answer = Peeked;
 
     fn may_take_long(&self) -> bool {
@@ -249,7 +253,7 @@ impl Ask for Peek {
         self.queue.check()
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Peeked, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Peeked, Stop> {
         let (row, mut window) = open(read, who, &self.queue)?;
         if row.hook.as_ref().is_some_and(|hook| hook.paused.is_some()) {
             return Ok(Peeked::Wait { due_in_ms: None });
@@ -264,12 +268,12 @@ impl Ask for Peek {
             return Ok(Peeked::Take);
         }
         let cursor = window.cursor.revision;
-        let Some(walked) = fill(read, &row, &mut window, (1, PEEK_LOOKS_MAX), now_ms)? else {
+        let Some(walked) = fill(read, &row, &mut window, (1, PEEK_SCAN_MAX), now_ms)? else {
             return Ok(Peeked::Take);
         };
-        let is_far = walked.next.revision.0 - cursor.0 >= PASSED_OVER_MAX;
-        let is_over = is_over(read, system.revision, &row, &window)?;
-        let stale_ms = walked.first_at_ms.map(|at_ms| at_ms.saturating_add(PASSED_OVER_MS_MAX));
+        let is_far = walked.next.revision.0 - cursor.0 >= SKIPPED_REVISIONS_MAX;
+        let is_over = is_finished_hook(read, system.revision, &row, &window)?;
+        let stale_ms = walked.first_at_ms.map(|at_ms| at_ms.saturating_add(SKIPPED_AGE_MS_MAX));
         let due_ms = due_ms.into_iter().chain(stale_ms).min();
         Ok(
             match walked.more || is_far || is_over || due_ms.is_some_and(|due_ms| due_ms <= now_ms) {

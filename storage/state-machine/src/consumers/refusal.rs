@@ -60,9 +60,12 @@ impl QueueRefusal {
 
     pub(crate) fn text(&self) -> String {
         match self {
-            Self::NoQueue { queue } => format!("there is no {} \"{}\"", queue.kind.word(), queue.name),
+            Self::NoQueue { queue } => format!("there is no {} \"{}\"", queue.kind.as_str(), queue.name),
             Self::TooManyQueues { kind, queues_max } => {
-                format!("a store can have at most {queues_max} {}s: delete one first", kind.word())
+                format!(
+                    "a store can have at most {queues_max} {}s: delete one first",
+                    kind.as_str()
+                )
             }
             Self::TooManyOwnHooks { hooks_max } => {
                 format!("a room owner can have at most {hooks_max} hooks: delete one first")

@@ -4,12 +4,12 @@ use bincode::{Decode, Encode};
 
 use super::window::{Counters, Lost, Pending};
 use super::{DeadRow, Queue, QueueKind, QueueRow, dead};
-use crate::changes::{Item, Wanted};
+use crate::changes::{ChangeSelector, Item};
 use crate::hooks::Hook;
 use crate::ids::{Position, Revision};
-use crate::journal::order;
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::journal::sort_key;
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::read::Reader;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::Row;
@@ -21,7 +21,7 @@ pub struct QueueInfo {
     /// The revision that created the queue. A later queue with the same name has a different id.
     pub id: Revision,
     pub rev: Revision,
-    pub wanted: Wanted,
+    pub wanted: ChangeSelector,
     pub visibility_ms: u64,
     pub attempts_max: u32,
     pub hook: Option<Hook>,
@@ -42,8 +42,11 @@ impl QueueInfo {
         name: &str,
         row: QueueRow,
     ) -> Result<Self, Fatal> {
-        let window = read.must(at::Window { queue: row.id })?;
-        let oldest = window.pending().map(|it| it.item.position).min_by_key(|it| order(*it));
+        let window = read.require(at::Window { queue: row.id })?;
+        let oldest = window
+            .pending()
+            .map(|it| it.item.position)
+            .min_by_key(|it| sort_key(*it));
         let position = oldest.map_or(window.cursor, |oldest| {
             Position::after(oldest.epoch, oldest.space, Revision(oldest.revision.0 - 1))
         });
@@ -69,7 +72,7 @@ pub struct GetQueue {
     pub queue: Queue,
 }
 
-impl Ask for GetQueue {
+impl TypedQuery for GetQueue {
     type Answer = Box<QueueInfo>;
 
     fn may_take_long(&self) -> bool {
@@ -80,8 +83,8 @@ impl Ask for GetQueue {
         self.queue.check()
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Box<QueueInfo>, Stop> {
-        super::present(&self.queue, read, who)
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Box<QueueInfo>, Stop> {
+        super::current_info(&self.queue, read, who)
     }
 }
 
@@ -93,8 +96,8 @@ pub struct ListQueues {
     pub limit: u32,
 }
 
-impl Ask for ListQueues {
-    type Answer = Listed<QueueInfo>;
+impl TypedQuery for ListQueues {
+    type Answer = ListPage<QueueInfo>;
 
     /// The query reads the window of every listed queue.
     fn may_take_long(&self) -> bool {
@@ -105,7 +108,7 @@ impl Ask for ListQueues {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Listed<QueueInfo>, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<ListPage<QueueInfo>, Stop> {
         if self.kind == QueueKind::Group {
             who.check_bus()?;
         }
@@ -121,7 +124,7 @@ impl Ask for ListQueues {
                 .then(|| QueueInfo::of(read, system.revision, name, row))
                 .transpose()
         };
-        let group = Group::of::<at::Queue>(kind);
+        let group = KeyGroup::of::<at::Queue>(kind);
         Ok(list(read, group, after, self.limit, item, |info| info.name.clone())?)
     }
 }
@@ -136,14 +139,14 @@ pub enum DeliveryState {
 
 /// A change with the history of its delivery attempts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Letter {
+pub struct DeliveryRecord {
     pub item: Item,
     pub attempts: u32,
     /// The reason for the last failure.
     pub reason: Option<String>,
 }
 
-impl From<&Pending> for Letter {
+impl From<&Pending> for DeliveryRecord {
     fn from(pending: &Pending) -> Self {
         Self {
             item: pending.item,
@@ -155,15 +158,15 @@ impl From<&Pending> for Letter {
 
 /// Lists a queue's changes that are in one delivery state, in feed order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ListLetters {
+pub struct ListDeliveries {
     pub queue: Queue,
     pub state: DeliveryState,
     pub after: Option<Position>,
     pub limit: u32,
 }
 
-impl Ask for ListLetters {
-    type Answer = Listed<Letter, Position>;
+impl TypedQuery for ListDeliveries {
+    type Answer = ListPage<DeliveryRecord, Position>;
 
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
@@ -174,31 +177,37 @@ impl Ask for ListLetters {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<Letter, Position>, Stop> {
+    fn answer(
+        &mut self,
+        QueryContext { read, who, .. }: &QueryContext<'_>,
+    ) -> Result<ListPage<DeliveryRecord, Position>, Stop> {
         let queue = self.queue.find(read, who)?.id;
-        let cursor = |letter: &Letter| letter.item.position;
+        let cursor = |letter: &DeliveryRecord| letter.item.position;
         if self.state == DeliveryState::Dead {
             let after = self.after.map(|after| dead::key(queue, after).encode(read.space));
-            let item = |_: &[u8], value: &[u8]| Ok(Some(Letter::from(&DeadRow::from_bytes(value)?.failed)));
+            let item = |_: &[u8], value: &[u8]| Ok(Some(DeliveryRecord::from(&DeadRow::from_bytes(value)?.failed)));
             return Ok(list(
                 read,
-                Group::of::<at::Dead>(queue),
+                KeyGroup::of::<at::Dead>(queue),
                 after,
                 self.limit,
                 item,
                 cursor,
             )?);
         }
-        let window = read.must(at::Window { queue })?;
-        let mut items: Vec<Letter> = match self.state {
-            DeliveryState::Delivered => window.delivered.iter().map(Letter::from).collect(),
-            _ => window.pending().map(Letter::from).collect(),
+        let window = read.require(at::Window { queue })?;
+        let mut items: Vec<DeliveryRecord> = match self.state {
+            DeliveryState::Delivered => window.delivered.iter().map(DeliveryRecord::from).collect(),
+            _ => window.pending().map(DeliveryRecord::from).collect(),
         };
-        items.retain(|letter| self.after.is_none_or(|after| order(cursor(letter)) > order(after)));
-        items.sort_by_key(|letter| order(cursor(letter)));
+        items.retain(|letter| {
+            self.after
+                .is_none_or(|after| sort_key(cursor(letter)) > sort_key(after))
+        });
+        items.sort_by_key(|letter| sort_key(cursor(letter)));
         let has_more = items.len() > self.limit as usize;
         items.truncate(self.limit as usize);
         let next = items.last().filter(|_| has_more).map(cursor);
-        Ok(Listed { items, next })
+        Ok(ListPage { items, next })
     }
 }

@@ -11,7 +11,7 @@ use bincode::{Decode, Encode};
 
 use crate::changes::Item;
 use crate::ids::{Position, Revision, RoomId};
-use crate::journal::order;
+use crate::journal::sort_key;
 
 /// The maximum number of pending changes. At the limit, the queue stops reading the feed. A full window is one row of
 /// about 100 kB, or 600 kB if every change has failed.
@@ -104,7 +104,7 @@ pub(super) struct Pending {
     /// The reason for the last failure.
     pub(super) reason: Option<String>,
     /// The number of the outstanding delivery, if there is one.
-    out: Option<u64>,
+    outstanding: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -119,14 +119,14 @@ struct Lane {
     pending: Vec<Pending>,
     /// The lease on the lane. It exists while any delivery is outstanding.
     lease: Option<Lease>,
-    rests_until_ms: u64,
+    retry_at_ms: u64,
 }
 
 impl Lane {
     /// Returns how many changes the lane can deliver now. A change that has failed is delivered alone, so that its next
     /// failure is not counted against other changes.
-    fn run(&self, now_ms: u64) -> usize {
-        if self.lease.is_some() || self.rests_until_ms > now_ms {
+    fn ready_count(&self, now_ms: u64) -> usize {
+        if self.lease.is_some() || self.retry_at_ms > now_ms {
             return 0;
         }
         self.pending.iter().take_while(|it| it.failures == 0).count().max(1)
@@ -135,7 +135,7 @@ impl Lane {
     /// Counts a failure of one delivery and cancels the later deliveries in the lane. Removes and returns the change if
     /// it has no attempts left.
     fn fail(&mut self, place: usize, reason: Option<String>, attempts_max: u32) -> Option<Pending> {
-        self.pending[place..].iter_mut().for_each(|it| it.out = None);
+        self.pending[place..].iter_mut().for_each(|it| it.outstanding = None);
         let failed = &mut self.pending[place];
         (failed.failures, failed.reason) = (failed.failures + 1, reason);
         if failed.failures >= attempts_max {
@@ -188,21 +188,21 @@ impl WindowRow {
 
     /// Returns how many changes can be delivered now.
     pub(super) fn ready(&self, now_ms: u64) -> usize {
-        self.lanes.values().map(|lane| lane.run(now_ms)).sum()
+        self.lanes.values().map(|lane| lane.ready_count(now_ms)).sum()
     }
 
     /// Returns the earliest time at which a lane's retry delay or lease ends.
     pub(super) fn due_ms(&self) -> Option<u64> {
-        let due = |lane: &Lane| lane.lease.map_or(lane.rests_until_ms, |lease| lease.until_ms);
+        let due = |lane: &Lane| lane.lease.map_or(lane.retry_at_ms, |lease| lease.until_ms);
         self.lanes.values().map(due).filter(|due| *due < u64::MAX).min()
     }
 
     /// Adds a change unless it is already pending. Returns whether it was added and can be delivered now, judging by
     /// the front of its lane.
-    pub(super) fn admit(&mut self, item: Item, now_ms: u64) -> bool {
+    pub(super) fn insert(&mut self, item: Item, now_ms: u64) -> bool {
         let lane = self.lanes.entry(item.room()).or_default();
-        let by_position = |it: &Pending| order(it.item.position);
-        let Err(place) = lane.pending.binary_search_by_key(&order(item.position), by_position) else {
+        let by_position = |it: &Pending| sort_key(it.item.position);
+        let Err(place) = lane.pending.binary_search_by_key(&sort_key(item.position), by_position) else {
             return false;
         };
         let pending = Pending {
@@ -210,25 +210,25 @@ impl WindowRow {
             attempts: 0,
             failures: 0,
             reason: None,
-            out: None,
+            outstanding: None,
         };
         lane.pending.insert(place, pending);
-        lane.lease.is_none() && lane.rests_until_ms <= now_ms && lane.pending[0].failures == 0
+        lane.lease.is_none() && lane.retry_at_ms <= now_ms && lane.pending[0].failures == 0
     }
 
     /// Leases up to `max` changes, starting with the lane that has the oldest change.
     pub(super) fn lease(&mut self, max: usize, taker: u128, now_ms: u64, until_ms: u64) {
         let mut lanes: Vec<&mut Lane> = self.lanes.values_mut().collect();
-        lanes.sort_by_key(|lane| order(lane.pending[0].item.position));
+        lanes.sort_by_key(|lane| sort_key(lane.pending[0].item.position));
         let mut left = max;
         for lane in lanes {
-            let run = lane.run(now_ms).min(left);
+            let run = lane.ready_count(now_ms).min(left);
             for pending in &mut lane.pending[..run] {
                 self.last_number += 1;
                 self.counters.delivered += 1;
                 self.counters.redelivered += u64::from(pending.attempts > 0);
                 pending.attempts = pending.attempts.saturating_add(1);
-                pending.out = Some(self.last_number);
+                pending.outstanding = Some(self.last_number);
                 lane.lease = Some(Lease { taker, until_ms });
             }
             left -= run;
@@ -237,7 +237,7 @@ impl WindowRow {
 
     /// Extends the leases of a taker that repeats its take because it never got the response. Returns false if the
     /// taker has no leases.
-    pub(super) fn prolong(&mut self, taker: u128, until_ms: u64) -> bool {
+    pub(super) fn extend_leases(&mut self, taker: u128, until_ms: u64) -> bool {
         let mut has_any = false;
         for lease in self.lanes.values_mut().filter_map(|lane| lane.lease.as_mut()) {
             if lease.taker == taker {
@@ -252,7 +252,7 @@ impl WindowRow {
         let lanes = self.lanes.values();
         let leased = lanes.filter(|lane| lane.lease.is_some_and(|lease| lease.taker == taker));
         let delivery = |it: &Pending| {
-            it.out.map(|number| Delivery {
+            it.outstanding.map(|number| Delivery {
                 id: DeliveryId { queue, number },
                 attempt: it.attempts,
                 failures: it.failures,
@@ -260,7 +260,7 @@ impl WindowRow {
             })
         };
         let mut deliveries: Vec<Delivery> = leased.flat_map(|lane| &lane.pending).filter_map(delivery).collect();
-        deliveries.sort_by_key(|delivery| order(delivery.item.position));
+        deliveries.sort_by_key(|delivery| sort_key(delivery.item.position));
         deliveries
     }
 
@@ -270,13 +270,13 @@ impl WindowRow {
         let mut dead = Vec::new();
         for lane in self.lanes.values_mut() {
             if lane.lease.is_some_and(|lease| lease.until_ms <= now_ms)
-                && let Some(place) = lane.pending.iter().position(|it| it.out.is_some())
+                && let Some(place) = lane.pending.iter().position(|it| it.outstanding.is_some())
             {
                 let reason = Some("not acknowledged in time".to_owned());
                 dead.extend(lane.fail(place, reason, attempts_max));
             }
         }
-        self.tidy();
+        self.prune_lanes();
         dead
     }
 
@@ -292,7 +292,7 @@ impl WindowRow {
                 }
             }
         }
-        self.tidy();
+        self.prune_lanes();
     }
 
     /// Fails the given deliveries. If several are in one lane, only the first counts as failed and the rest are
@@ -300,43 +300,43 @@ impl WindowRow {
     pub(super) fn nack(&mut self, nacks: &BTreeMap<u64, &Nack>, now_ms: u64, attempts_max: u32) -> Vec<Pending> {
         let mut dead = Vec::new();
         for lane in self.lanes.values_mut() {
-            let named = |(place, it): (usize, &Pending)| Some((place, *nacks.get(&it.out?)?));
+            let named = |(place, it): (usize, &Pending)| Some((place, *nacks.get(&it.outstanding?)?));
             if let Some((place, nack)) = lane.pending.iter().enumerate().find_map(named) {
                 match lane.fail(place, nack.reason.clone(), attempts_max) {
                     Some(failed) => dead.push(failed),
-                    None => lane.rests_until_ms = now_ms.saturating_add(nack.delay_ms),
+                    None => lane.retry_at_ms = now_ms.saturating_add(nack.delay_ms),
                 }
             }
         }
-        self.tidy();
+        self.prune_lanes();
         dead
     }
 
     /// Cancels deliveries that were never sent, and the later deliveries in their lanes. They do not count as attempts.
-    pub(super) fn take_back(&mut self, numbers: &BTreeSet<u64>) {
+    pub(super) fn cancel(&mut self, numbers: &BTreeSet<u64>) {
         for lane in self.lanes.values_mut() {
             let from_first = lane.pending.iter_mut().skip_while(|it| !is_among(it, numbers));
-            for pending in from_first.filter(|it| it.out.is_some()) {
-                (pending.out, pending.attempts) = (None, pending.attempts - 1);
+            for pending in from_first.filter(|it| it.outstanding.is_some()) {
+                (pending.outstanding, pending.attempts) = (None, pending.attempts - 1);
                 self.counters.delivered -= 1;
                 self.counters.redelivered -= u64::from(pending.attempts > 0);
             }
         }
-        self.tidy();
+        self.prune_lanes();
     }
 
     /// Sets the runner and ends all leases, without counting failures.
     pub(crate) fn change_runner(&mut self, runner: Option<Runner>) {
         self.runner = runner;
         for lane in self.lanes.values_mut() {
-            lane.pending.iter_mut().for_each(|it| it.out = None);
+            lane.pending.iter_mut().for_each(|it| it.outstanding = None);
         }
-        self.tidy();
+        self.prune_lanes();
     }
 
     /// Ends the retry delays of all lanes.
-    pub(crate) fn end_rests(&mut self) {
-        self.lanes.values_mut().for_each(|lane| lane.rests_until_ms = 0);
+    pub(crate) fn clear_retry_delays(&mut self) {
+        self.lanes.values_mut().for_each(|lane| lane.retry_at_ms = 0);
     }
 
     pub(super) fn move_to(&mut self, cursor: Position) {
@@ -348,12 +348,12 @@ impl WindowRow {
         for lane in self.lanes.values_mut() {
             lane.pending.retain(|it| is_wanted(&it.item));
         }
-        self.tidy();
+        self.prune_lanes();
     }
 
-    fn tidy(&mut self) {
+    fn prune_lanes(&mut self) {
         self.lanes.retain(|_, lane| {
-            if lane.pending.iter().all(|it| it.out.is_none()) {
+            if lane.pending.iter().all(|it| it.outstanding.is_none()) {
                 lane.lease = None;
             }
             !lane.pending.is_empty()
@@ -362,5 +362,5 @@ impl WindowRow {
 }
 
 fn is_among(pending: &Pending, numbers: &BTreeSet<u64>) -> bool {
-    pending.out.is_some_and(|number| numbers.contains(&number))
+    pending.outstanding.is_some_and(|number| numbers.contains(&number))
 }

@@ -5,11 +5,11 @@ use super::naming::FILE_ROOMS_MAX;
 use super::{File, FileId, FileRow, LinkKey};
 use crate::entity::UserRole;
 use crate::ids::UserId;
-use crate::keys::{Group, Place, at};
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
 use crate::refusal::Refusal;
-use crate::rejection::{Fatal, Rejection, Stop, settle};
+use crate::rejection::{Fatal, Rejection, Stop, split_fatal};
 use crate::view::View;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,14 +20,14 @@ pub struct GetFile {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Readable {
+pub struct ReadableFile {
     pub file: File,
     pub reader: UserId,
     pub link_key: LinkKey,
 }
 
-impl Ask for GetFile {
-    type Answer = Readable;
+impl TypedQuery for GetFile {
+    type Answer = ReadableFile;
 
     fn may_take_long(&self) -> bool {
         true
@@ -37,7 +37,7 @@ impl Ask for GetFile {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Readable, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ReadableFile, Stop> {
         let file = self.file;
         let row = read.row(at::File { file })?.ok_or(Refusal::NoFile { file })?;
         // Check with a copy of the caller, so that this read is not audited. The link was audited when it was created.
@@ -45,8 +45,10 @@ impl Ask for GetFile {
             None => None,
             Some(UserId::ROOT) => Some(who.clone()),
             Some(id) => {
-                let user = read.row(at::User { user: id })?.ok_or(Refusal::FileOfOthers { file })?;
-                Some(Who {
+                let user = read
+                    .row(at::User { user: id })?
+                    .ok_or(Refusal::FileForbidden { file })?;
+                Some(AuthenticatedCaller {
                     id,
                     name: user.name,
                     role: user.role.0,
@@ -56,9 +58,9 @@ impl Ask for GetFile {
         };
         let who = other.as_ref().unwrap_or(who);
         if !may_read(read, who, &row)? {
-            return Err(Refusal::FileOfOthers { file }.into());
+            return Err(Refusal::FileForbidden { file }.into());
         }
-        Ok(Readable {
+        Ok(ReadableFile {
             file: row.file,
             reader: who.id,
             link_key: row.link_key,
@@ -67,25 +69,33 @@ impl Ask for GetFile {
 }
 
 /// Returns whether the caller may read the file. Flags the read for the audit only if it needed admin rights.
-pub(super) fn may_read<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &FileRow) -> Result<bool, Fatal> {
-    if is_for(read, who, row)? {
+pub(super) fn may_read<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    row: &FileRow,
+) -> Result<bool, Fatal> {
+    if may_read_as_user(read, who, row)? {
         return Ok(true);
     }
-    who.was_admin.set(who.is_admin());
+    who.used_admin_access.set(who.is_admin());
     Ok(who.is_admin())
 }
 
 /// Returns whether the caller may read the file without admin rights. Reads a few rows per room that refers to the
 /// file, regardless of the number of messages.
-pub(super) fn is_for<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &FileRow) -> Result<bool, Fatal> {
+pub(super) fn may_read_as_user<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    row: &FileRow,
+) -> Result<bool, Fatal> {
     if row.sender == who.id || row.avatars > 0 {
         return Ok(true);
     }
-    let plain = Who {
+    let plain = AuthenticatedCaller {
         role: UserRole::User,
         ..who.clone()
     };
-    let range = Group::of::<at::FileRoom>(row.file.id).range(read.space);
+    let range = KeyGroup::of::<at::FileRoom>(row.file.id).range(read.space);
     for (key, _) in read
         .view
         .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
@@ -95,8 +105,8 @@ pub(super) fn is_for<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &Fi
         let Some(room) = read.row(at::Room { room })? else {
             continue;
         };
-        let found = read.must(at::RoomName { name: &room.name })?;
-        if settle(read.check_inside(&plain, &room.name, &found))?.is_ok() && !plain.was_admin.take() {
+        let found = read.require(at::RoomName { name: &room.name })?;
+        if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_ok() && !plain.used_admin_access.take() {
             return Ok(true);
         }
     }

@@ -3,11 +3,11 @@
 
 use bincode::{Decode, Encode};
 
-use super::access::{is_for, may_read};
-use super::{FileId, FileRow, UNNAMED_KEPT_MS, pack, unpack};
+use super::access::{may_read, may_read_as_user};
+use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
 use crate::apply::Context;
 use crate::ids::RoomId;
-use crate::keys::{Group, at};
+use crate::keys::{KeyGroup, at};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Stop};
 use crate::version::FILES;
@@ -31,25 +31,25 @@ pub(crate) struct RoomFileRow {}
 pub(crate) struct DroppedRoomRow {}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct UnnamedRow {}
+pub(crate) struct UnreferencedRow {}
 
 /// Writes a file's row and updates its entry in the removal queue.
 pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     let file = row.file.id;
-    if let Some(goes_ms) = row.goes_ms.take() {
+    if let Some(goes_ms) = row.remove_at_ms.take() {
         context.delete(at::Unnamed { goes_ms, file });
     }
     if row.rooms == 0 && row.avatars == 0 {
-        let goes_ms = context.now_ms().saturating_add(UNNAMED_KEPT_MS);
-        context.put(at::Unnamed { goes_ms, file }, &UnnamedRow {});
-        row.goes_ms = Some(goes_ms);
+        let goes_ms = context.now_ms().saturating_add(UNREFERENCED_TTL_MS);
+        context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
+        row.remove_at_ms = Some(goes_ms);
     }
     context.put(at::File { file }, &row);
 }
 
 /// Adds references to the files of a new message, and returns the packed files for the message row. The caller must be
 /// allowed to read the room. `forwarded` counts other users' files across the whole send.
-pub(crate) fn name_in<V: View>(
+pub(crate) fn add_references<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     files: &[FileId],
@@ -62,10 +62,10 @@ pub(crate) fn name_in<V: View>(
         named.push(row.file.clone());
         let before = read.row(at::FileRoom { file, room })?.map_or(0, |here| here.messages);
         if before == 0 {
-            if row.sender != context.who.id && !context.who.is_root() {
+            if row.sender != context.caller.id && !context.caller.is_root() {
                 // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
                 // unaudited.
-                if !is_for(&read, &context.who, &row)? {
+                if !may_read_as_user(&read, &context.caller, &row)? {
                     return Err(Refusal::UnknownFile { file }.into());
                 }
                 *forwarded += 1;
@@ -93,11 +93,15 @@ pub(crate) fn name_in<V: View>(
 }
 
 /// Removes the file references of a message that is being redacted or removed.
-pub(crate) fn release_in<V: View>(context: &mut Context<'_, V>, room: RoomId, packed: &[u8]) -> Result<(), Fatal> {
+pub(crate) fn remove_references<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    packed: &[u8],
+) -> Result<(), Fatal> {
     for file in unpack(packed)? {
         let place = at::FileRoom { file: file.id, room };
-        match context.read().must(place)?.messages - 1 {
-            0 => leave(context, room, file.id)?,
+        match context.read().require(place)?.messages - 1 {
+            0 => release_from_room(context, room, file.id)?,
             messages => context.put(place, &FileRoomRow { messages }),
         }
     }
@@ -105,10 +109,14 @@ pub(crate) fn release_in<V: View>(context: &mut Context<'_, V>, room: RoomId, pa
 }
 
 /// Removes a room's reference to a file, once no message in the room refers to it.
-pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, file: FileId) -> Result<(), Fatal> {
+pub(super) fn release_from_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    file: FileId,
+) -> Result<(), Fatal> {
     context.delete(at::FileRoom { file, room });
     context.delete(at::RoomFile { room, file });
-    let mut row = context.read().must(at::File { file })?;
+    let mut row = context.read().require(at::File { file })?;
     row.rooms -= 1;
     put(context, row);
     Ok(())
@@ -116,7 +124,7 @@ pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, file: F
 
 /// Queues a deleted room for the sweep, which releases its files. There may be too many to release here.
 pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
-    let range = Group::of::<at::RoomFile>(room).range(context.space);
+    let range = KeyGroup::of::<at::RoomFile>(room).range(context.space);
     if context.version >= FILES && !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
         context.put(at::DroppedRoom { room }, &DroppedRoomRow {});
     }
@@ -135,14 +143,14 @@ pub(crate) fn change_avatar<V: View>(
     if let Some(Ok(file)) = to.map(str::parse) {
         let read = context.read();
         let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
-        if !may_read(&read, &context.who, &row)? {
+        if !may_read(&read, &context.caller, &row)? {
             return Err(Refusal::UnknownFile { file }.into());
         }
         row.avatars += 1;
         put(context, row);
     }
     if let Some(Ok(file)) = from.map(str::parse) {
-        let mut row = context.read().must(at::File { file })?;
+        let mut row = context.read().require(at::File { file })?;
         row.avatars -= 1;
         put(context, row);
     }

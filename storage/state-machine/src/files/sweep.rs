@@ -3,13 +3,13 @@
 use bincode::{Decode, Encode};
 
 use super::naming;
-use crate::apply::{Context, Done, Rules, Swept, Traits};
+use crate::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::contents;
 use crate::ids::SpaceId;
 use crate::journal::Touched;
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::read::Reader;
-use crate::refusal::RootsOnly;
+use crate::refusal::PrivilegedAction;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::version::FILES;
 use crate::view::View;
@@ -22,7 +22,7 @@ const SWEPT_MAX: usize = 256;
 pub struct SweepFiles;
 
 impl Rules for SweepFiles {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: FILES,
         long: true,
         frees_space: true,
@@ -32,18 +32,19 @@ impl Rules for SweepFiles {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
-        if !context.who.is_root() {
-            return Err(RootsOnly::Sweep.into());
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
         }
         context.check_conditions(None)?;
         if let Some(dropped) = dropped_room(&context.read())? {
-            let files: Vec<at::RoomFile> = first(&context.read(), &Group::of::<at::RoomFile>(dropped.room), SWEPT_MAX)?;
+            let files: Vec<at::RoomFile> =
+                first(&context.read(), &KeyGroup::of::<at::RoomFile>(dropped.room), SWEPT_MAX)?;
             if files.len() < SWEPT_MAX {
                 context.delete(dropped);
             }
             for at::RoomFile { room, file } in files {
-                naming::leave(context, room, file)?;
+                naming::release_from_room(context, room, file)?;
             }
             context.touch(Touched::Files);
         }
@@ -52,7 +53,7 @@ impl Rules for SweepFiles {
             context.touch(Touched::Files);
         }
         let more = is_sweep_due(&*context.state, context.space, context.now_ms())?;
-        Ok(Done::new(Swept { more }))
+        Ok(Applied::new(Swept { more }))
     }
 }
 
@@ -64,7 +65,7 @@ pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> 
 
 fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result<(), Fatal> {
     let place = at::File { file: unnamed.file };
-    let row = context.read().must(place)?;
+    let row = context.read().require(place)?;
     context.delete(place);
     context.delete(unnamed);
     let place = at::Usage { user: row.sender };
@@ -81,18 +82,18 @@ fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result
 }
 
 fn dropped_room<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<at::DroppedRoom>, Fatal> {
-    Ok(first(read, &Group::all::<at::DroppedRoom>(), 1)?.pop())
+    Ok(first(read, &KeyGroup::all::<at::DroppedRoom>(), 1)?.pop())
 }
 
 fn overdue<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64, limit: usize) -> Result<Vec<at::Unnamed>, Fatal> {
-    let mut queue: Vec<at::Unnamed> = first(read, &Group::all::<at::Unnamed>(), limit)?;
+    let mut queue: Vec<at::Unnamed> = first(read, &KeyGroup::all::<at::Unnamed>(), limit)?;
     queue.retain(|unnamed| unnamed.goes_ms <= now_ms);
     Ok(queue)
 }
 
-fn first<K: for<'k> Place<'k>, V: View + ?Sized>(
+fn first<K: for<'k> RowKey<'k>, V: View + ?Sized>(
     read: &Reader<'_, V>,
-    group: &Group,
+    group: &KeyGroup,
     limit: usize,
 ) -> Result<Vec<K>, Fatal> {
     let range = group.range(read.space);

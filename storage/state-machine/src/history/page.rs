@@ -4,14 +4,14 @@ use std::ops::Range;
 
 use crate::entity::{Message, MessageRef};
 use crate::ids::{Epoch, Revision, RoomId, Seq, SpaceId, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::rejection::Fatal;
 use crate::rows::{FeedRow, MessageRowRef, Row};
 use crate::view::View;
 
 /// The maximum number of feed events that [`StoredPage::edited_since`] scans. Most events are joins, leaves and
 /// reactions. At the limit, it assumes that a message was edited.
-const EVENTS_LOOKED_AT: usize = 32;
+const EVENTS_SCANNED_MAX: usize = 32;
 
 /// Receives a page of history. The caller's permission to read it has already been checked.
 pub trait PageSink {
@@ -33,7 +33,7 @@ impl PageSink for Vec<Message> {
 
 /// A page's seq range, and whether the room has messages before and after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PageEnds {
+pub struct PageBounds {
     /// The first seq of the page. This and `last_seq` are 0 if the page is empty.
     pub first_seq: Seq,
     pub last_seq: Seq,
@@ -54,7 +54,7 @@ pub struct StoredPage<'a> {
     /// The page's seqs are `start..stop`. All of these messages exist.
     pub(super) start: u64,
     pub(super) stop: u64,
-    pub(super) ends: PageEnds,
+    pub(super) ends: PageBounds,
 }
 
 impl<'a> StoredPage<'a> {
@@ -80,7 +80,7 @@ impl<'a> StoredPage<'a> {
         self.start..self.stop
     }
 
-    pub fn ends(&self) -> PageEnds {
+    pub fn ends(&self) -> PageBounds {
         self.ends
     }
 
@@ -107,25 +107,28 @@ impl<'a> StoredPage<'a> {
             index: 0,
         }
         .encode(self.space);
-        let end = Group::of::<at::Feed>(room).range(self.space).end;
+        let end = KeyGroup::of::<at::Feed>(room).range(self.space).end;
         let (mut events, mut edited) = (0, false);
         self.view
-            .visit(&start, &end, false, EVENTS_LOOKED_AT, &mut |_, value| {
+            .visit(&start, &end, false, EVENTS_SCANNED_MAX, &mut |_, value| {
                 events += 1;
-                edited |= FeedRow::from_bytes(value)?.body.rewrites();
+                edited |= FeedRow::from_bytes(value)?.body.modifies_message();
                 Ok(())
             })?;
         // If the scan reached its limit, a later event may be an edit.
-        Ok(edited || events == EVENTS_LOOKED_AT)
+        Ok(edited || events == EVENTS_SCANNED_MAX)
     }
 
     /// Calls `visit` for the messages in `seqs`, in order. A missing message is reported as corruption.
     pub fn visit(&self, seqs: Range<u64>, visit: &mut dyn FnMut(&MessageRef<'_>)) -> Result<(), Fatal> {
-        assert!(self.start <= seqs.start && seqs.end <= self.stop, "seqs must be in the page");
+        assert!(
+            self.start <= seqs.start && seqs.end <= self.stop,
+            "seqs must be in the page"
+        );
         let Range { start, end } = seqs;
         let wanted = usize::try_from(end.saturating_sub(start)).expect("a page is bounded");
         let mut found = 0;
-        each(self.view, self.space, self.room, Seq(start), wanted, &mut |seq, row| {
+        visit_messages(self.view, self.space, self.room, Seq(start), wanted, &mut |seq, row| {
             found += 1;
             visit(&row.entity(self.room_name, seq));
             Ok(())
@@ -139,7 +142,7 @@ impl<'a> StoredPage<'a> {
 }
 
 /// Calls `visit` for up to `limit` messages starting at `from`, without copying them. A gap is reported as corruption.
-pub(crate) fn each(
+pub(crate) fn visit_messages(
     view: &dyn View,
     space: SpaceId,
     room: RoomId,
@@ -148,7 +151,7 @@ pub(crate) fn each(
     visit: &mut dyn FnMut(Seq, MessageRowRef<'_>) -> Result<(), Fatal>,
 ) -> Result<(), Fatal> {
     let start = at::Message { room, seq: from }.encode(space);
-    let end = Group::of::<at::Message>(room).range(space).end;
+    let end = KeyGroup::of::<at::Message>(room).range(space).end;
     let mut seq = from;
     view.visit(&start, &end, false, limit, &mut |key, value| {
         if at::Message::decode(key)? != (at::Message { room, seq }) {

@@ -2,8 +2,8 @@
 
 use bincode::{Decode, Encode};
 
-use super::{end, find, holders, save, sharing};
-use crate::apply::{Context, Deleted, Done, Rules, Traits};
+use super::{find, holders, remove_exclusive_holder, save, sharing};
+use crate::apply::{Applied, CommandProperties, Context, Deleted, Rules};
 use crate::codec::Since;
 use crate::ids::FencingToken;
 use crate::refusal::Refusal;
@@ -35,7 +35,7 @@ pub struct LockBroken {
 /// The most recent break of a lock, as stored in the lock's row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Break {
-    pub(super) shown: LockBroken,
+    pub(super) info: LockBroken,
     /// The smallest and largest token of the holders that the break removed.
     tokens: (FencingToken, FencingToken),
 }
@@ -49,7 +49,7 @@ pub fn check_reason(reason: &str) -> Result<(), Rejection> {
 }
 
 impl Rules for BreakLock {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: true,
         frees_space: true,
@@ -60,19 +60,19 @@ impl Rules for BreakLock {
         check_reason(&self.reason)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let Some((id, mut row)) = find(&context.read(), &self.lock)? else {
             return Err(Refusal::NoLock { lock: self.lock }.into());
         };
-        context.who.check_bus()?;
+        context.caller.check_bus()?;
         context.check_conditions(Some(row.rev))?;
         let live = holders(&context.read(), id, &row, context.now_ms())?;
         let Some((first, last)) = live.first().zip(live.last()) else {
-            return Ok(Done::new(Deleted));
+            return Ok(Applied::new(Deleted));
         };
         row.broken = Since(Some(Break {
-            shown: LockBroken {
-                by: context.who.name.clone(),
+            info: LockBroken {
+                by: context.caller.name.clone(),
                 reason: self.reason,
                 at_ms: context.wall_ms,
             },
@@ -81,16 +81,16 @@ impl Rules for BreakLock {
         for sharer in sharing::all(&context.read(), id, &row)? {
             sharing::remove(context, id, &mut row, &sharer);
         }
-        end(context, id, &mut row)?;
+        remove_exclusive_holder(context, id, &mut row)?;
         save(context, id, row)?;
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
 /// Refuses a token that the most recent break invalidated. The refusal includes the reason for the break.
 pub(super) fn check_not_broken(row: &LockRow, token: FencingToken) -> Result<(), Stop> {
     match &row.broken.0 {
-        Some(Break { shown, tokens }) if (tokens.0..=tokens.1).contains(&token) => Err(Refusal::LockBroken {
+        Some(Break { info: shown, tokens }) if (tokens.0..=tokens.1).contains(&token) => Err(Refusal::LockBroken {
             lock: row.name.clone(),
             by: shown.by.clone(),
             reason: shown.reason.clone(),

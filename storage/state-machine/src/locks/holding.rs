@@ -7,23 +7,23 @@ use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision, UserId};
 use crate::journal::Touched;
 use crate::keys::{Expiring, at};
-use crate::limits::{LOCK_KEPT_MS, LOCKS_MAX};
+use crate::limits::{FREE_LOCK_TTL_MS, LOCKS_MAX};
 use crate::planted::{Bug, is_planted};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Stop};
-use crate::rows::{Decided, HolderRow, LockNameRow, LockRow, TimersRow};
+use crate::rows::{HolderRow, LockNameRow, LockRow, StoredResult, TimersRow};
 use crate::view::View;
 
 pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Option<(LockId, LockRow)>, Fatal> {
     match read.row(at::LockName { name })? {
-        Some(LockNameRow { lock }) => Ok(Some((lock, read.must(at::Lock { lock })?))),
+        Some(LockNameRow { lock }) => Ok(Some((lock, read.require(at::Lock { lock })?))),
         None => Ok(None),
     }
 }
 
 pub(super) fn must_lock<V: View>(context: &Context<'_, V>, lock: LockId) -> Result<LockRow, Stop> {
-    Ok(context.read().must(at::Lock { lock })?)
+    Ok(context.read().require(at::Lock { lock })?)
 }
 
 /// Returns the exclusive or shared holder with this token, unless it has expired.
@@ -77,13 +77,13 @@ pub(super) fn create<V: View>(context: &mut Context<'_, V>, name: String) -> Res
 }
 
 /// Brings a lock up to date with the clock. Removes expired holders, and grants the lock to the next waiters.
-pub(super) fn settle<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+pub(super) fn expire_holders<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
     let now_ms = context.now_ms();
     if row.holder.as_ref().is_some_and(|holder| holder.expires_ms <= now_ms) {
-        return end(context, id, row);
+        return remove_exclusive_holder(context, id, row);
     }
     sharing::remove_expired(context, id, row)?;
-    serve(context, id, row)
+    grant_to_waiters(context, id, row)
 }
 
 /// Removes a holder that has released the lock or was abandoned.
@@ -94,21 +94,29 @@ pub(super) fn release<V: View>(
     holder: &HolderRow,
 ) -> Result<(), Stop> {
     if row.holder.is_some() {
-        return end(context, id, row);
+        return remove_exclusive_holder(context, id, row);
     }
     sharing::remove(context, id, row, holder);
-    settle(context, id, row)
+    expire_holders(context, id, row)
 }
 
 /// Removes the exclusive holder and serves the waiters.
-pub(super) fn end<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+pub(super) fn remove_exclusive_holder<V: View>(
+    context: &mut Context<'_, V>,
+    id: LockId,
+    row: &mut LockRow,
+) -> Result<(), Stop> {
     row.holder = None;
     context.wake(Topic::Lock(id));
-    serve(context, id, row)
+    grant_to_waiters(context, id, row)
 }
 
 /// Grants the lock to the waiters at the head of the queue, for as long as the current holders allow it.
-pub(super) fn serve<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+pub(super) fn grant_to_waiters<V: View>(
+    context: &mut Context<'_, V>,
+    id: LockId,
+    row: &mut LockRow,
+) -> Result<(), Stop> {
     while row.waiters > 0 && row.holder.is_none() {
         let first = waiting::waiters(context, id, row, 1)?.pop();
         let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("a waiter of lock {id} is missing")))?;
@@ -116,10 +124,10 @@ pub(super) fn serve<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut
         // Skip deleted users. They would hold the lock for a full ttl, and only an admin could release it.
         let lives = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
         if waiter.deadline_ms <= context.now_ms() || !lives {
-            waiting::leave(context, id, row, since, &waiter)?;
+            waiting::refuse_waiter(context, id, row, since, &waiter)?;
             continue;
         }
-        if !has_room(row, waiter.mode()) {
+        if !can_grant(row, waiter.mode()) {
             break;
         }
         let holder = HolderRow {
@@ -132,19 +140,19 @@ pub(super) fn serve<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut
             expires_ms: context.now_ms().saturating_add(waiter.ttl_ms),
             data: waiter.data.clone(),
         };
-        waiting::take_out(context, id, row, since, &waiter);
-        let decided = Decided::LockGranted {
+        waiting::remove_waiter(context, id, row, since, &waiter);
+        let decided = StoredResult::LockGranted {
             token: holder.token,
             expires_ms: holder.expires_ms,
         };
-        waiting::decide(context, id, since, &waiter, decided)?;
+        waiting::store_result(context, id, since, &waiter, decided)?;
         grant(context, id, row, holder, waiter.mode())?;
     }
     Ok(())
 }
 
 /// Returns whether the current holders allow another holder in this mode.
-pub(super) fn has_room(row: &LockRow, mode: LockMode) -> bool {
+pub(super) fn can_grant(row: &LockRow, mode: LockMode) -> bool {
     let sharers = row.sharers.0.count;
     row.holder.is_none()
         && match mode {
@@ -196,7 +204,7 @@ pub(super) fn save<V: View>(context: &mut Context<'_, V>, id: LockId, mut row: L
     let timer_ms = match &row.holder {
         Some(holder) => holder.expires_ms,
         // This also covers shared locks. Their holders expire much earlier, and each expiry moves this timer.
-        None => context.now_ms().saturating_add(LOCK_KEPT_MS),
+        None => context.now_ms().saturating_add(FREE_LOCK_TTL_MS),
     };
     if before.as_ref().is_none_or(|before| before.timer_ms != timer_ms) {
         if let Some(before) = before {

@@ -3,14 +3,14 @@
 
 use bincode::{Decode, Encode};
 
-use super::{AcquireLock, acquire, must_lock, save, serve};
-use crate::apply::{Acquired, Again, Context, Done, Replay, Rules, Traits, timers};
+use super::{AcquireLock, acquire, grant_to_waiters, must_lock, save};
+use crate::apply::{Acquired, Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, timers};
 use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision};
-use crate::keys::{Expiring, Group, Place, at};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::read::Reader;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, HolderRow, LockRow, Row};
+use crate::rows::{HolderRow, LockRow, Row, StoredResult};
 use crate::version::BUS;
 use crate::view::View;
 
@@ -18,7 +18,7 @@ use crate::view::View;
 /// have to scan all sharers.
 pub const SHARERS_MAX: u32 = 1000;
 /// The maximum number of sharers that a query lists. The total count is always reported.
-pub const SHARERS_SHOWN_MAX: usize = 100;
+pub const SHARERS_LISTED_MAX: usize = 100;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LockMode {
@@ -33,27 +33,27 @@ pub struct ShareLock {
 }
 
 impl Rules for ShareLock {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
-        ..AcquireLock::TRAITS
+        ..AcquireLock::PROPERTIES
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.asked.check()
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Acquired>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Acquired>, Stop> {
         acquire(context, self.asked, LockMode::Shared)
     }
 }
 
-impl Again for ShareLock {
-    fn keep(answer: &Acquired, now_ms: u64) -> Decided {
-        AcquireLock::keep(answer, now_ms)
+impl Idempotent for ShareLock {
+    fn to_record(answer: &Acquired, now_ms: u64) -> StoredResult {
+        AcquireLock::to_record(answer, now_ms)
     }
 
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Acquired, Stop> {
-        self.asked.again(kept, now)
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Acquired, Stop> {
+        self.asked.replay(kept, now)
     }
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn expire_sharer<V: View>(
     };
     let mut row = must_lock(context, id)?;
     remove(context, id, &mut row, &sharer);
-    serve(context, id, &mut row)?;
+    grant_to_waiters(context, id, &mut row)?;
     save(context, id, row)
 }
 
@@ -100,13 +100,13 @@ pub(super) fn with_token<V: View + ?Sized>(
 }
 
 /// Returns the sharer whose request was made in revision `since`.
-pub(super) fn asked_with<V: View + ?Sized>(
+pub(super) fn by_request_revision<V: View + ?Sized>(
     read: &Reader<'_, V>,
     lock: LockId,
     since: Revision,
 ) -> Result<Option<HolderRow>, Fatal> {
     match read.row(at::SharerSince { lock, since })? {
-        Some(SharerSinceRow { token }) => Ok(Some(read.must(at::Sharer { lock, token })?.holder)),
+        Some(SharerSinceRow { token }) => Ok(Some(read.require(at::Sharer { lock, token })?.holder)),
         None => Ok(None),
     }
 }
@@ -123,7 +123,7 @@ pub(super) fn first<V: View + ?Sized>(
         return Ok(Vec::new());
     }
     let from = at::Sharer { lock, token }.encode(read.space);
-    let to = Group::of::<at::Sharer>(lock).range(read.space).end;
+    let to = KeyGroup::of::<at::Sharer>(lock).range(read.space).end;
     let rows = read.view.scan(&from, &to, false, limit.min(count as usize))?;
     let holders = rows.iter().map(|(_, value)| Ok(SharerRow::from_bytes(value)?.holder));
     holders.collect()
@@ -164,7 +164,7 @@ pub(super) fn renew<V: View>(
 }
 
 /// Rewrites a sharer's row after its request was repeated with the same idempotency key.
-pub(super) fn put_again<V: View>(now: &mut Replay<'_, V>, lock: LockId, holder: HolderRow) {
+pub(super) fn put_on_replay<V: View>(now: &mut ReplayContext<'_, V>, lock: LockId, holder: HolderRow) {
     let token = holder.token;
     let key = at::Sharer { lock, token }.encode(now.space);
     now.state.put(key, SharerRow { holder }.to_bytes());

@@ -1,13 +1,13 @@
 //! Queries about a lock's holders and waiters. A holder that has expired by the state's clock is omitted, even before
 //! it is swept.
 
-use super::{LockBroken, LockMode, SHARERS_SHOWN_MAX, sharing};
+use super::{LockBroken, LockMode, SHARERS_LISTED_MAX, sharing};
 use crate::entity::{Lock, LockHolder, LockWait, LockWaiter};
 use crate::ids::{LockId, Revision, SpaceId};
-use crate::keys::{Group, Place, at};
-use crate::limits::LOCK_WAITERS_SHOWN_MAX;
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::limits::LOCK_WAITERS_LISTED_MAX;
 use crate::names;
-use crate::query::{Ask, Listed, State, check_limit, list};
+use crate::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
@@ -18,7 +18,7 @@ use crate::view::View;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FullLock {
     pub lock: Lock,
-    /// The sharers in the order of their grants, at most [`SHARERS_SHOWN_MAX`] of them.
+    /// The sharers in the order of their grants, at most [`SHARERS_LISTED_MAX`] of them.
     pub sharers: Vec<LockHolder>,
     /// The total number of sharers, including those not listed.
     pub sharer_count: u32,
@@ -33,7 +33,7 @@ pub struct GetFullLock {
     pub lock: String,
 }
 
-impl Ask for GetFullLock {
+impl TypedQuery for GetFullLock {
     type Answer = FullLock;
 
     fn may_take_long(&self) -> bool {
@@ -44,7 +44,7 @@ impl Ask for GetFullLock {
         names::check("lock", &self.lock)
     }
 
-    fn answer(&mut self, state: &State<'_>) -> Result<FullLock, Stop> {
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<FullLock, Stop> {
         named(state, &self.lock)
     }
 }
@@ -56,8 +56,8 @@ pub struct ListFullLocks {
     pub limit: u32,
 }
 
-impl Ask for ListFullLocks {
-    type Answer = Listed<FullLock>;
+impl TypedQuery for ListFullLocks {
+    type Answer = ListPage<FullLock>;
 
     /// The query reads the sharers and waiters of every listed lock.
     fn may_take_long(&self) -> bool {
@@ -68,7 +68,7 @@ impl Ask for ListFullLocks {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, state: &State<'_>) -> Result<Listed<FullLock>, Stop> {
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<ListPage<FullLock>, Stop> {
         Ok(page(state, self.after.as_deref(), self.limit)?)
     }
 }
@@ -78,7 +78,7 @@ pub struct GetLock {
     pub lock: String,
 }
 
-impl Ask for GetLock {
+impl TypedQuery for GetLock {
     type Answer = Lock;
 
     fn may_take_long(&self) -> bool {
@@ -89,7 +89,7 @@ impl Ask for GetLock {
         names::check("lock", &self.lock)
     }
 
-    fn answer(&mut self, state: &State<'_>) -> Result<Lock, Stop> {
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Lock, Stop> {
         Ok(named(state, &self.lock)?.lock)
     }
 }
@@ -101,8 +101,8 @@ pub struct ListLocks {
     pub limit: u32,
 }
 
-impl Ask for ListLocks {
-    type Answer = Listed<Lock>;
+impl TypedQuery for ListLocks {
+    type Answer = ListPage<Lock>;
 
     /// The query reads the waiters of every listed lock.
     fn may_take_long(&self) -> bool {
@@ -113,10 +113,10 @@ impl Ask for ListLocks {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, state: &State<'_>) -> Result<Listed<Lock>, Stop> {
-        let Listed { items, next } = page(state, self.after.as_deref(), self.limit)?;
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<ListPage<Lock>, Stop> {
+        let ListPage { items, next } = page(state, self.after.as_deref(), self.limit)?;
         let items = items.into_iter().map(|full| full.lock).collect();
-        Ok(Listed { items, next })
+        Ok(ListPage { items, next })
     }
 }
 
@@ -127,7 +127,7 @@ pub struct GetWait {
     pub since: Revision,
 }
 
-impl Ask for GetWait {
+impl TypedQuery for GetWait {
     type Answer = LockWait;
 
     fn may_take_long(&self) -> bool {
@@ -138,7 +138,7 @@ impl Ask for GetWait {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, system, .. }: &State<'_>) -> Result<LockWait, Stop> {
+    fn answer(&mut self, QueryContext { read, system, .. }: &QueryContext<'_>) -> Result<LockWait, Stop> {
         let GetWait { lock, since } = *self;
         if read.row(at::Waiter { lock, since })?.is_some() {
             return Ok(LockWait::Waiting);
@@ -146,7 +146,7 @@ impl Ask for GetWait {
         let row: Option<LockRow> = read.row(at::Lock { lock })?;
         let holder = match row.and_then(|row| row.holder) {
             Some(holder) => Some(holder),
-            None => sharing::asked_with(read, lock, since)?,
+            None => sharing::by_request_revision(read, lock, since)?,
         };
         let held = holder.filter(|holder| holder.since == since && holder.expires_ms > system.elapsed_ms);
         Ok(match held {
@@ -160,41 +160,45 @@ impl Ask for GetWait {
 }
 
 /// Returns the nodes that have lock waiters. Costs one seek per node.
-pub fn homes<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<u64>, Fatal> {
+pub fn nodes_with_waiters<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<u64>, Fatal> {
     let mut homes = Vec::new();
-    let mut from = Group::of::<at::HomeWaiter>(0u64).range(space).start;
-    let end = Group::of::<at::HomeWaiter>(u64::MAX).range(space).end;
+    let mut from = KeyGroup::of::<at::HomeWaiter>(0u64).range(space).start;
+    let end = KeyGroup::of::<at::HomeWaiter>(u64::MAX).range(space).end;
     while let Some((key, _)) = view.scan(&from, &end, false, 1)?.pop() {
-        let at::HomeWaiter { node, .. } = Place::decode(&key)?;
+        let at::HomeWaiter { node, .. } = RowKey::decode(&key)?;
         homes.push(node);
-        from = Group::of::<at::HomeWaiter>(node).range(space).end;
+        from = KeyGroup::of::<at::HomeWaiter>(node).range(space).end;
     }
     Ok(homes)
 }
 
-fn named(State { read, system, .. }: &State<'_>, name: &str) -> Result<FullLock, Stop> {
+fn named(QueryContext { read, system, .. }: &QueryContext<'_>, name: &str) -> Result<FullLock, Stop> {
     match read.row(at::LockName { name })? {
-        Some(LockNameRow { lock }) => Ok(shown(read, system, lock)?),
+        Some(LockNameRow { lock }) => Ok(view(read, system, lock)?),
         None => Err(Refusal::NoLock { lock: name.to_owned() }.into()),
     }
 }
 
-fn page(State { read, system, .. }: &State<'_>, after: Option<&str>, limit: u32) -> Result<Listed<FullLock>, Fatal> {
+fn page(
+    QueryContext { read, system, .. }: &QueryContext<'_>,
+    after: Option<&str>,
+    limit: u32,
+) -> Result<ListPage<FullLock>, Fatal> {
     let after = after.map(|name| at::LockName { name }.encode(read.space));
     let lock = |_: &[u8], value: &[u8]| {
         let LockNameRow { lock } = LockNameRow::from_bytes(value)?;
-        let mut lock = shown(read, system, lock)?;
+        let mut lock = view(read, system, lock)?;
         // Omit the sharers' data, which could make a page as large as 200 MB.
         lock.sharers.iter_mut().for_each(|sharer| sharer.data = None);
         Ok(Some(lock))
     };
-    let all = Group::all::<at::LockName>();
+    let all = KeyGroup::all::<at::LockName>();
     list(read, all, after, limit, lock, |last| last.lock.lock.clone())
 }
 
-fn shown<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId) -> Result<FullLock, Fatal> {
-    let row: LockRow = read.must(at::Lock { lock: id })?;
-    let queue = read.waiters(id, &row, LOCK_WAITERS_SHOWN_MAX)?;
+fn view<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId) -> Result<FullLock, Fatal> {
+    let row: LockRow = read.require(at::Lock { lock: id })?;
+    let queue = read.waiters(id, &row, LOCK_WAITERS_LISTED_MAX)?;
     let live = |holder: HolderRow| {
         (holder.expires_ms > system.elapsed_ms).then_some(LockHolder {
             owner: holder.owner,
@@ -203,7 +207,7 @@ fn shown<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId)
             data: holder.data,
         })
     };
-    let first = sharing::first(read, id, &row, SHARERS_SHOWN_MAX)?;
+    let first = sharing::first(read, id, &row, SHARERS_LISTED_MAX)?;
     // Sharers that are not listed are counted until they are swept, even if they have expired.
     let not_shown = row.sharers.0.count - first.len() as u32;
     let sharers: Vec<LockHolder> = first.into_iter().filter_map(live).collect();
@@ -224,6 +228,6 @@ fn shown<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId)
         sharer_count: sharers.len() as u32 + not_shown,
         sharers,
         modes,
-        broken: row.broken.0.map(|broken| broken.shown),
+        broken: row.broken.0.map(|broken| broken.info),
     })
 }

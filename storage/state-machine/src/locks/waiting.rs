@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use super::{AcquireLock, LockMode, find, must_lock, release, save, serve, sharing, taken};
-use crate::apply::{Context, Done, Replay, Rules, Swept, Traits, dedup, timers};
-use crate::command::Home;
+use super::{AcquireLock, LockMode, find, grant_to_waiters, held_refusal, must_lock, release, save, sharing};
+use crate::apply::{Applied, CommandProperties, Context, ReplayContext, Rules, Swept, dedup, timers};
+use crate::command::WaiterNode;
 use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision, RunId, WaiterId};
-use crate::keys::{Expiring, Group, Place, at};
+use crate::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::limits::{LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
 use crate::names;
-use crate::refusal::RootsOnly;
+use crate::refusal::PrivilegedAction;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, HolderRow, HomeWaiterRow, LockRow, Row, WaiterRow};
+use crate::rows::{HolderRow, LockRow, NodeWaiterRow, Row, StoredResult, WaiterRow};
 use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::{Pair, View, successor};
 
@@ -30,7 +30,7 @@ pub struct AbandonLock {
 }
 
 impl Rules for AbandonLock {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
         frees_space: true,
@@ -40,7 +40,7 @@ impl Rules for AbandonLock {
         names::check("lock", &self.lock)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
         abandon(context, &self)
     }
 }
@@ -54,7 +54,7 @@ pub struct DropWaiters {
 }
 
 impl Rules for DropWaiters {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: true,
         frees_space: true,
@@ -64,7 +64,7 @@ impl Rules for DropWaiters {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
         drop_waiters(context, &self)
     }
 }
@@ -74,7 +74,7 @@ pub(crate) fn expire_waiter<V: View>(context: &mut Context<'_, V>, id: LockId, s
     let Some(waiter) = context.read().row(at::Waiter { lock: id, since })? else {
         return Ok(());
     };
-    give_up(context, id, since, &waiter)
+    cancel_wait(context, id, since, &waiter)
 }
 
 impl WaiterRow {
@@ -87,7 +87,7 @@ impl WaiterRow {
 }
 
 /// An id that no request has, because real ids are random 128-bit numbers.
-const NOBODY: WaiterId = WaiterId(0);
+const NO_WAITER: WaiterId = WaiterId(0);
 
 /// Handles a retry, under the same idempotency key, of a request that is still waiting. The retry may come through
 /// another node.
@@ -96,30 +96,30 @@ const NOBODY: WaiterId = WaiterId(0);
 /// client has left that connection. If closing either connection released the grant, the client could lose a lock that
 /// it had received on the other one. So neither connection releases it. An unreleased lock expires with its ttl, and an
 /// orphaned waiter is removed at its deadline or when its node is gone.
-pub(super) fn wait_again<V: View>(
-    now: &mut Replay<'_, V>,
+pub(super) fn retry_waiting<V: View>(
+    now: &mut ReplayContext<'_, V>,
     lock: LockId,
     since: Revision,
     asked: &AcquireLock,
 ) -> Result<(), Fatal> {
     let key = at::Waiter { lock, since };
-    let mut row: WaiterRow = now.read().must(key)?;
-    let home_key = |home: Home| {
+    let mut row: WaiterRow = now.read().require(key)?;
+    let home_key = |home: WaiterNode| {
         let node = home.node;
         at::HomeWaiter { node, lock, since }.encode(now.space)
     };
     let (old, new) = (home_key(row.home), home_key(asked.home));
-    row.waiter = of_either(row.waiter, asked.waiter);
+    row.waiter = waiter_after_retry(row.waiter, asked.waiter);
     row.home = asked.home;
     now.state.delete(old);
-    now.state.put(new, HomeWaiterRow { run: asked.home.run }.to_bytes());
+    now.state.put(new, NodeWaiterRow { run: asked.home.run }.to_bytes());
     now.state.put(key.encode(now.space), row.to_bytes());
     Ok(())
 }
 
-/// Like `wait_again`, for a retry of a request that has already been granted.
-pub(super) fn hold_again<V: View>(
-    now: &mut Replay<'_, V>,
+/// Like `retry_waiting`, for a retry of a request that has already been granted.
+pub(super) fn retry_granted<V: View>(
+    now: &mut ReplayContext<'_, V>,
     token: FencingToken,
     asked: &AcquireLock,
 ) -> Result<(), Fatal> {
@@ -127,38 +127,40 @@ pub(super) fn hold_again<V: View>(
         return Ok(());
     };
     if let Some(holder) = row.holder.as_mut().filter(|holder| holder.token == token) {
-        holder.waiter = of_either(holder.waiter, asked.waiter);
+        holder.waiter = waiter_after_retry(holder.waiter, asked.waiter);
         now.state.put(at::Lock { lock }.encode(now.space), row.to_bytes());
     } else if let Some(mut sharer) = sharing::with_token(&now.read(), lock, token)? {
-        sharer.waiter = of_either(sharer.waiter, asked.waiter);
-        sharing::put_again(now, lock, sharer);
+        sharer.waiter = waiter_after_retry(sharer.waiter, asked.waiter);
+        sharing::put_on_replay(now, lock, sharer);
     }
     Ok(())
 }
 
-/// Returns the waiter id that may abandon the request after a retry: `NOBODY` if the two attempts differ.
-fn of_either(before: WaiterId, now: WaiterId) -> WaiterId {
-    if before == now { now } else { NOBODY }
+/// Returns the waiter id that may abandon the request after a retry: `NO_WAITER` if the two attempts differ.
+fn waiter_after_retry(before: WaiterId, now: WaiterId) -> WaiterId {
+    if before == now { now } else { NO_WAITER }
 }
 
 // ---- Helpers ----
 
-fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Result<Done<Swept>, Stop> {
+fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Result<Applied<Swept>, Stop> {
     let AbandonLock {
         lock: name,
         waiter: gone,
         since,
     } = command;
-    if !context.who.is_root() {
-        return Err(RootsOnly::AbandonLock.into());
+    if !context.caller.is_root() {
+        return Err(PrivilegedAction::AbandonLock.into());
     }
     context.check_conditions(None)?;
-    let done = Done::new(Swept { more: false });
+    let done = Applied::new(Swept { more: false });
     let Some((id, mut row)) = find(&context.read(), name)? else {
         return Ok(done);
     };
     let sharers: Vec<HolderRow> = match *since {
-        Some(since) => sharing::asked_with(&context.read(), id, since)?.into_iter().collect(),
+        Some(since) => sharing::by_request_revision(&context.read(), id, since)?
+            .into_iter()
+            .collect(),
         None => sharing::all(&context.read(), id, &row)?,
     };
     let mut holders = row.holder.clone().into_iter().chain(sharers);
@@ -178,18 +180,18 @@ fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Resu
         None => waiters(context, id, &row, LOCK_WAITERS_MAX as usize)?,
     };
     if let Some((since, waiter)) = waiting.into_iter().find(|(_, waiter)| waiter.waiter == *gone) {
-        give_up(context, id, since, &waiter)?;
+        cancel_wait(context, id, since, &waiter)?;
     }
     Ok(done)
 }
 
-fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) -> Result<Done<Swept>, Stop> {
+fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) -> Result<Applied<Swept>, Stop> {
     let DropWaiters { node, except } = *command;
-    if !context.who.is_root() {
-        return Err(RootsOnly::DropWaiters.into());
+    if !context.caller.is_root() {
+        return Err(PrivilegedAction::DropWaiters.into());
     }
     context.check_conditions(None)?;
-    let mut range = Group::of::<at::HomeWaiter>(node).range(context.space);
+    let mut range = KeyGroup::of::<at::HomeWaiter>(node).range(context.space);
     let mut homes = Vec::<Pair>::new().into_iter();
     let mut dropped = 0;
     let mut locks = BTreeSet::new();
@@ -203,8 +205,8 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         }
         let Some((key, value)) = homes.next() else { break };
         range.start = successor(&key);
-        let at::HomeWaiter { lock, since, .. } = Place::decode(&key)?;
-        let HomeWaiterRow { run } = HomeWaiterRow::from_bytes(&value).map_err(Fatal::from)?;
+        let at::HomeWaiter { lock, since, .. } = RowKey::decode(&key)?;
+        let NodeWaiterRow { run } = NodeWaiterRow::from_bytes(&value).map_err(Fatal::from)?;
         if except == Some(run) {
             continue;
         }
@@ -215,8 +217,8 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         }
         dropped += 1;
         let mut row = must_lock(context, lock)?;
-        let waiter: WaiterRow = context.read().must(at::Waiter { lock, since })?;
-        leave(context, lock, &mut row, since, &waiter)?;
+        let waiter: WaiterRow = context.read().require(at::Waiter { lock, since })?;
+        refuse_waiter(context, lock, &mut row, since, &waiter)?;
         if row.holder.is_none() {
             locks.insert(lock);
         }
@@ -225,35 +227,40 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
     // Grant shares only after the removals, so that no waiter that is to be dropped gets the lock.
     for lock in locks {
         let mut row = must_lock(context, lock)?;
-        serve(context, lock, &mut row)?;
+        grant_to_waiters(context, lock, &mut row)?;
         save(context, lock, row)?;
     }
-    Ok(Done::new(Swept { more }))
+    Ok(Applied::new(Swept { more }))
 }
 
 /// Ends a wait without a grant. Shared requests that were queued behind it may then be granted.
-fn give_up<V: View>(context: &mut Context<'_, V>, id: LockId, since: Revision, waiter: &WaiterRow) -> Result<(), Stop> {
+fn cancel_wait<V: View>(
+    context: &mut Context<'_, V>,
+    id: LockId,
+    since: Revision,
+    waiter: &WaiterRow,
+) -> Result<(), Stop> {
     let mut row = must_lock(context, id)?;
-    leave(context, id, &mut row, since, waiter)?;
-    serve(context, id, &mut row)?;
+    refuse_waiter(context, id, &mut row, since, waiter)?;
+    grant_to_waiters(context, id, &mut row)?;
     save(context, id, row)
 }
 
 /// Removes the waiter from the queue, wakes the lock's watchers, and records a refusal under the waiter's key.
-pub(super) fn leave<V: View>(
+pub(super) fn refuse_waiter<V: View>(
     context: &mut Context<'_, V>,
     id: LockId,
     row: &mut LockRow,
     since: Revision,
     waiter: &WaiterRow,
 ) -> Result<(), Stop> {
-    take_out(context, id, row, since, waiter);
+    remove_waiter(context, id, row, since, waiter);
     context.wake(Topic::Lock(id));
-    let refused = Decided::refused(taken(&row.name), context.version);
-    decide(context, id, since, waiter, refused)
+    let refused = StoredResult::refused(held_refusal(&row.name), context.version);
+    store_result(context, id, since, waiter, refused)
 }
 
-pub(super) fn take_out<V: View>(
+pub(super) fn remove_waiter<V: View>(
     context: &mut Context<'_, V>,
     id: LockId,
     row: &mut LockRow,
@@ -271,17 +278,17 @@ pub(super) fn take_out<V: View>(
 }
 
 /// Stores the final result of the wait under the waiter's idempotency key, if it has one.
-pub(super) fn decide<V: View>(
+pub(super) fn store_result<V: View>(
     context: &mut Context<'_, V>,
     lock: LockId,
     since: Revision,
     waiter: &WaiterRow,
-    decided: Decided,
+    decided: StoredResult,
 ) -> Result<(), Stop> {
     match &waiter.key {
         Some(key) => {
-            let waiting = Decided::LockWaiting { lock, since };
-            Ok(dedup::decide_later(
+            let waiting = StoredResult::LockWaiting { lock, since };
+            Ok(dedup::finalize_result(
                 context.state,
                 context.space,
                 waiter.caller,
@@ -294,13 +301,13 @@ pub(super) fn decide<V: View>(
     }
 }
 
-pub(super) fn put_home<V: View>(context: &mut Context<'_, V>, lock: LockId, since: Revision, home: Home) {
+pub(super) fn index_by_node<V: View>(context: &mut Context<'_, V>, lock: LockId, since: Revision, home: WaiterNode) {
     let key = at::HomeWaiter {
         node: home.node,
         lock,
         since,
     };
-    context.put(key, &HomeWaiterRow { run: home.run });
+    context.put(key, &NodeWaiterRow { run: home.run });
 }
 
 /// Returns up to `limit` waiters of the lock, oldest first.

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::{BYTES_MAX, Himself, NEWS_MAX, News, NewsBody, NewsPage, Page, Steps, To, check, keep_from_joining, steps};
+use super::{
+    BYTES_MAX, EVENTS_MAX, FeedEvent, FeedEventBody, FeedPage, JournalSteps, ReadRange, Recipients, SingleUser, check,
+    drop_before_join, steps,
+};
 use crate::ids::{Position, Revision, RoomId, UserId};
 use crate::journal;
-use crate::keys::{Group, Place, at};
-use crate::own::{self, Own};
-use crate::query::{Ask, State};
-use crate::read::{Reader, Who};
-use crate::receipts::{MemberReading, TOLD_MEMBERS_MAX, unread};
+use crate::keys::{KeyGroup, RowKey, at};
+use crate::own::{self, PrivateEvent};
+use crate::query::{QueryContext, TypedQuery};
+use crate::read::{AuthenticatedCaller, Reader};
+use crate::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, unread};
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{MemberRow, RoomTailRow, Row};
@@ -17,13 +20,13 @@ use crate::stream::{Item, feed_items, first_message, message_items};
 use crate::view::View;
 
 /// The number of items read from a room at a time. Most rooms have few new ones.
-const ITEMS: usize = 16;
+const ITEMS_PER_READ: usize = 16;
 /// A bit added to the room id in a sort key, to put an event after all room events of the same change.
-const BEHIND_ROOMS: u64 = 1 << 63;
+const AFTER_ROOMS: u64 = 1 << 63;
 
-/// Like [`super::GetNews`], but reads the given rooms, which have changed since `after`, instead of the journal.
+/// Like [`super::GetFeed`], but reads the given rooms, which have changed since `after`, instead of the journal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GetNewsOfRooms<'a> {
+pub struct GetFeedByRooms<'a> {
     pub user: UserId,
     pub after: Position,
     /// The revision at which `rooms` was read.
@@ -31,8 +34,8 @@ pub struct GetNewsOfRooms<'a> {
     pub rooms: &'a [RoomId],
 }
 
-impl Ask for GetNewsOfRooms<'_> {
-    type Answer = NewsPage;
+impl TypedQuery for GetFeedByRooms<'_> {
+    type Answer = FeedPage;
 
     fn may_take_long(&self) -> bool {
         true
@@ -42,7 +45,7 @@ impl Ask for GetNewsOfRooms<'_> {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, system }: &State<'_>) -> Result<NewsPage, Stop> {
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<FeedPage, Stop> {
         let Self { after, through, .. } = *self;
         if let Some(nothing) = check(read, system, who, self.user, after)? {
             return Ok(nothing);
@@ -52,15 +55,15 @@ impl Ask for GetNewsOfRooms<'_> {
         }
         let now = Position::after(system.epoch, read.space, system.revision);
         let mut merge = Merge {
-            kept: BTreeMap::new(),
+            events: BTreeMap::new(),
             bytes: 0,
             through,
         };
-        merge.add_own(read, who, after)?;
-        let news = News {
+        merge.add_private(read, who, after)?;
+        let news = FeedEvent {
             position: after,
-            to: To::User(who.id),
-            body: NewsBody::AllProfiles,
+            to: Recipients::User(who.id),
+            body: FeedEventBody::AllProfiles,
         };
         merge.add((Revision(after.revision.0 + 1), 0, 0), news);
         for room in self.rooms {
@@ -73,7 +76,7 @@ impl Ask for GetNewsOfRooms<'_> {
         }
         // The next change alone exceeds a page. Read it from the journal, which can split it.
         let next = Revision(merge.through.0 + 1);
-        let himself = Himself {
+        let single_user = SingleUser {
             user: who.id,
             rooms: self.rooms,
         };
@@ -81,16 +84,16 @@ impl Ask for GetNewsOfRooms<'_> {
             revision: merge.through,
             ..now
         };
-        let page = Page {
+        let page = ReadRange {
             after: if after.revision < next { before } else { after },
             through: next,
-            may_cut: true,
+            may_split_batch: true,
         };
-        let found = steps(read, system, page, &himself)?;
-        let Steps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
-        let mut news: Vec<News> = steps.into_iter().flat_map(|step| step.news).collect();
-        keep_from_joining(read, who, &mut news)?;
-        Ok(NewsPage {
+        let found = steps(read, system, page, &single_user)?;
+        let JournalSteps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
+        let mut news: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
+        drop_before_join(read, who, &mut news)?;
+        Ok(FeedPage {
             news,
             next,
             more: next.revision < through || next.index != Position::WHOLE,
@@ -101,7 +104,7 @@ impl Ask for GetNewsOfRooms<'_> {
 /// Collects the earliest events of all rooms, in order.
 struct Merge {
     /// Keyed by revision, room, and index within the change. Private events come last in their change.
-    kept: BTreeMap<(Revision, u64, u32), News>,
+    events: BTreeMap<(Revision, u64, u32), FeedEvent>,
     bytes: usize,
     /// The last revision whose events are all in `kept`.
     through: Revision,
@@ -109,34 +112,39 @@ struct Merge {
 
 impl Merge {
     /// Adds an event. While the page is over its limits, drops all events of the latest change.
-    fn add(&mut self, key: (Revision, u64, u32), news: News) {
+    fn add(&mut self, key: (Revision, u64, u32), news: FeedEvent) {
         if key.0 > self.through {
             return;
         }
         self.bytes += news.bytes();
-        self.kept.insert(key, news);
-        while self.kept.len() > NEWS_MAX || (self.bytes > BYTES_MAX && self.kept.len() > 1) {
-            let Some(((last, ..), _)) = self.kept.last_key_value() else {
+        self.events.insert(key, news);
+        while self.events.len() > EVENTS_MAX || (self.bytes > BYTES_MAX && self.events.len() > 1) {
+            let Some(((last, ..), _)) = self.events.last_key_value() else {
                 return;
             };
             let last = *last;
-            for (_, gone) in self.kept.split_off(&(last, 0, 0)) {
+            for (_, gone) in self.events.split_off(&(last, 0, 0)) {
                 self.bytes -= gone.bytes();
             }
             self.through = Revision(last.0 - 1);
         }
     }
 
-    fn add_own<V: View + ?Sized>(&mut self, read: &Reader<'_, V>, who: &Who, after: Position) -> Result<(), Fatal> {
+    fn add_private<V: View + ?Sized>(
+        &mut self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        after: Position,
+    ) -> Result<(), Fatal> {
         let from = match after.index {
             Position::WHOLE => Revision(after.revision.0 + 1),
             _ => after.revision,
         };
-        for (mark, own) in own::since(read, who.id, from, NEWS_MAX + 1)? {
-            let news = News {
+        for (mark, own) in own::since(read, who.id, from, EVENTS_MAX + 1)? {
+            let news = FeedEvent {
                 position: after,
-                to: To::User(who.id),
-                body: NewsBody::Own(own),
+                to: Recipients::User(who.id),
+                body: FeedEventBody::Own(own),
             };
             self.add((mark.rev, u64::MAX, mark.index), news);
         }
@@ -146,7 +154,7 @@ impl Merge {
     fn add_room<V: View + ?Sized>(
         &mut self,
         read: &Reader<'_, V>,
-        who: &Who,
+        who: &AuthenticatedCaller,
         room: RoomId,
         after: Position,
         now: Position,
@@ -155,10 +163,10 @@ impl Merge {
             if let Some(gone) = read.row(at::GoneRoom { room })?
                 && gone.rev > after.revision
             {
-                let news = News {
+                let news = FeedEvent {
                     position: after,
-                    to: To::Members(room),
-                    body: NewsBody::Own(Own::Left { room: gone.name }),
+                    to: Recipients::Members(room),
+                    body: FeedEventBody::Own(PrivateEvent::Left { room: gone.name }),
                 };
                 self.add((gone.rev, room.0, 0), news);
             }
@@ -167,31 +175,31 @@ impl Merge {
         let Some(member) = read.member(room, who.id, &who.name)? else {
             return Ok(());
         };
-        let joined = member.joined.0;
+        let joined = member.joined_rev.0;
         let mut after = after;
         if joined > after.revision {
             after = Position {
                 revision: joined,
                 ..now
             };
-            if let Some(news) = News::of_joining(read, after, room, who.id)? {
+            if let Some(news) = FeedEvent::for_join(read, after, room, who.id)? {
                 self.add((joined, room.0, 0), news);
             }
         }
         let tail = read.tail(room)?;
-        if tail.told.0 > after.revision {
+        if tail.feed_rev.0 > after.revision {
             self.add_receipts(read, (room, &row.name, &tail), &member, after)?;
         }
         let mut seq = first_message(read, room, &tail, after)?;
         loop {
-            let items = message_items(read, room, &row.name, &tail, seq, ITEMS)?;
+            let items = message_items(read, room, &row.name, &tail, seq, ITEMS_PER_READ)?;
             seq.0 += items.len() as u64;
             if !self.add_items(room, &row.name, items, after) {
                 break;
             }
         }
         loop {
-            let items = feed_items(read, room, &row.name, after, ITEMS)?;
+            let items = feed_items(read, room, &row.name, after, ITEMS_PER_READ)?;
             if let Some(last) = items.last() {
                 after = Position {
                     revision: last.rev,
@@ -212,29 +220,29 @@ impl Merge {
         member: &MemberRow,
         after: Position,
     ) -> Result<(), Fatal> {
-        let place = BEHIND_ROOMS | room.0;
-        let news = |to, body| News {
+        let place = AFTER_ROOMS | room.0;
+        let news = |to, body| FeedEvent {
             position: after,
             to,
             body,
         };
-        let body = NewsBody::Unread {
+        let body = FeedEventBody::Unread {
             room: name.to_owned(),
             unread: unread(read, room, tail, member)?,
         };
-        self.add((tail.told.0, place, 0), news(To::User(member.user), body));
-        if tail.members > TOLD_MEMBERS_MAX {
+        self.add((tail.feed_rev.0, place, 0), news(Recipients::User(member.user), body));
+        if tail.members > RECEIPT_BROADCAST_MEMBERS_MAX {
             return Ok(());
         }
-        let range = Group::of::<at::Member>(room).range(read.space);
+        let range = KeyGroup::of::<at::Member>(room).range(read.space);
         for (n, (key, value)) in (1..).zip(read.view.scan(&range.start, &range.end, false, usize::MAX)?) {
-            let (at::Member { user, .. }, row) = (Place::decode(&key)?, MemberRow::from_bytes(&value)?);
-            if row.receipt.0 > after.revision {
-                let body = NewsBody::Receipt {
+            let (at::Member { user, .. }, row) = (RowKey::decode(&key)?, MemberRow::from_bytes(&value)?);
+            if row.receipt_rev.0 > after.revision {
+                let body = FeedEventBody::Receipt {
                     room: name.to_owned(),
-                    reading: MemberReading::of(user.to_owned(), tail, &row),
+                    reading: MemberReceipts::of(user.to_owned(), tail, &row),
                 };
-                self.add((row.receipt.0, place, n), news(To::Members(room), body));
+                self.add((row.receipt_rev.0, place, n), news(Recipients::Members(room), body));
             }
         }
         Ok(())
@@ -242,18 +250,21 @@ impl Merge {
 
     /// Adds a room's items. Returns false if the room has no further items that would fit the page.
     fn add_items(&mut self, room: RoomId, name: &str, items: Vec<Item>, after: Position) -> bool {
-        let is_last = items.len() < ITEMS;
-        let mut goes_on = !is_last;
+        let is_last = items.len() < ITEMS_PER_READ;
+        let mut has_more = !is_last;
         for Item { rev, index, body } in items {
-            goes_on &= rev <= self.through;
-            self.add((rev, room.0, index), News::of_room(after, room, name.to_owned(), body));
+            has_more &= rev <= self.through;
+            self.add(
+                (rev, room.0, index),
+                FeedEvent::of_room(after, room, name.to_owned(), body),
+            );
         }
-        goes_on
+        has_more
     }
 
-    fn into_page(self, through: Revision, now: Position) -> NewsPage {
+    fn into_page(self, through: Revision, now: Position) -> FeedPage {
         let Self {
-            kept,
+            events: kept,
             through: complete,
             ..
         } = self;
@@ -263,7 +274,7 @@ impl Merge {
             let is_batch = keys.get(n + 1).is_some_and(|(_, next, _)| next == room);
             match (is_last, is_batch) {
                 (true, _) => Position { revision: *rev, ..now },
-                (false, true) if *room < BEHIND_ROOMS => Position {
+                (false, true) if *room < AFTER_ROOMS => Position {
                     revision: *rev,
                     index: index + 1,
                     ..now
@@ -276,8 +287,8 @@ impl Merge {
             }
         });
         let news = places.collect::<Vec<_>>().into_iter().zip(kept.into_values());
-        NewsPage {
-            news: news.map(|(position, news)| News { position, ..news }).collect(),
+        FeedPage {
+            news: news.map(|(position, news)| FeedEvent { position, ..news }).collect(),
             next: Position {
                 revision: complete,
                 ..now

@@ -2,8 +2,8 @@
 
 use bincode::{Decode, Encode};
 
-use super::check_node;
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use super::check_root;
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::ids::{Revision, Seq, SpaceId, UserId};
 use crate::keys::at;
 use crate::read::Reader;
@@ -15,13 +15,13 @@ use crate::view::View;
 /// A point in the order of all notifications. It is finer than a revision, because one revision may notify every member
 /// of a room of every message in a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct Mark {
+pub struct PushCursor {
     pub rev: Revision,
     pub seq: Seq,
     pub user: UserId,
 }
 
-impl Mark {
+impl PushCursor {
     /// Returns the mark after all notifications of a revision.
     pub fn after(rev: Revision) -> Self {
         Self::after_message(rev, Seq(u64::MAX))
@@ -38,7 +38,7 @@ impl Mark {
 pub struct NotifierRow {
     /// How many users have devices.
     users: u64,
-    pub(super) claimed: Mark,
+    pub(super) claimed: PushCursor,
     /// The nonce of the last claim.
     nonce: u64,
 }
@@ -52,7 +52,7 @@ pub fn has_devices<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, F
 pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) -> Result<(), Fatal> {
     let mut row = context.read().row(at::Notifier {})?.unwrap_or(NotifierRow {
         users: 0,
-        claimed: Mark::after(context.rev),
+        claimed: PushCursor::after(context.rev),
         nonce: 0,
     });
     row.users = if has_some { row.users + 1 } else { row.users - 1 };
@@ -67,14 +67,14 @@ pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) 
 /// only: the leader proposes it. It takes no revision, so it adds nothing to the journal that the leader follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ClaimDue {
-    pub from: Mark,
-    pub to: Mark,
+    pub from: PushCursor,
+    pub to: PushCursor,
     /// A random number. If a node retries a claim whose outcome it did not receive, the nonce identifies the retry.
     pub nonce: u64,
 }
 
 impl Rules for ClaimDue {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: NOTIFICATIONS,
         long: false,
         frees_space: true,
@@ -87,17 +87,17 @@ impl Rules for ClaimDue {
         }
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        check_node(&context.who)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        check_root(&context.caller)?;
         context.check_conditions(None)?;
         let (claimed, nonce) = (self.to, self.nonce);
         match context.read().row(at::Notifier {})? {
             Some(row) if (row.claimed, row.nonce) == (claimed, nonce) => {}
             Some(row) if row.claimed == self.from && claimed.rev <= context.system.revision => {
-                context.put_unseen(at::Notifier {}, &NotifierRow { claimed, nonce, ..row });
+                context.put_invisible(at::Notifier {}, &NotifierRow { claimed, nonce, ..row });
             }
             _ => return Err(Refusal::NotClaimed.into()),
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }

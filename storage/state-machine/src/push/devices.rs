@@ -5,14 +5,14 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
-use super::{check_node, claims, settings};
-use crate::apply::{Changed, Context, Deleted, Done, Rules, Traits};
+use super::{check_root, claims, settings};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
 use crate::ids::{Revision, UserId};
 use crate::journal::Touched;
 use crate::keys::at;
 use crate::names;
 use crate::overview::check_has_feed;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Fatal, Rejection, Stop};
@@ -72,7 +72,7 @@ pub struct PutDevice {
 }
 
 impl Rules for PutDevice {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: NOTIFICATIONS,
         long: false,
         frees_space: false,
@@ -88,22 +88,22 @@ impl Rules for PutDevice {
         names::check("device", &self.device)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let Self { device, target } = self;
-        let (user, session) = (context.who.id, context.who.session.map(|(_, began)| began));
+        let (user, session) = (context.caller.id, context.caller.session.map(|(_, began)| began));
         let mut devices = of_user(&context.read(), user)?;
         let place = devices.binary_search_by(|known| known.device.cmp(&device));
         if place.is_err() && target.is_none() {
             return Err(Refusal::NoDevice { device }.into());
         }
-        check_has_feed(&context.read(), &context.who)?;
+        check_has_feed(&context.read(), &context.caller)?;
         context.check_conditions(place.ok().map(|place| devices[place].rev))?;
         match (place, target) {
             (_, None) => devices.retain(|known| known.device != device),
             (Ok(place), Some(target)) => {
                 let known = &mut devices[place];
                 if known.target == target && known.session == session {
-                    return Ok(Done::new(Changed));
+                    return Ok(Applied::new(Changed));
                 }
                 (known.target, known.session, known.rev) = (target, session, context.rev);
             }
@@ -123,9 +123,9 @@ impl Rules for PutDevice {
                 devices.insert(place, new);
             }
         }
-        keep(context, user, devices)?;
+        save(context, user, devices)?;
         context.touch(Touched::Data { user });
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -138,7 +138,7 @@ pub struct ForgetDevice {
 }
 
 impl Rules for ForgetDevice {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: NOTIFICATIONS,
         long: false,
         frees_space: true,
@@ -148,13 +148,13 @@ impl Rules for ForgetDevice {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        check_node(&context.who)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        check_root(&context.caller)?;
         context.check_conditions(None)?;
-        if forget(context, self.user, |device| device.target == self.target)? {
+        if remove_where(context, self.user, |device| device.target == self.target)? {
             context.touch(Touched::Data { user: self.user });
         }
-        Ok(Done::new(Deleted))
+        Ok(Applied::new(Deleted))
     }
 }
 
@@ -162,7 +162,7 @@ impl Rules for ForgetDevice {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListDevices;
 
-impl Ask for ListDevices {
+impl TypedQuery for ListDevices {
     type Answer = Vec<Device>;
 
     fn may_take_long(&self) -> bool {
@@ -173,23 +173,23 @@ impl Ask for ListDevices {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Device>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Device>, Stop> {
         Ok(of_user(read, who.id)?)
     }
 }
 
 /// Removes all devices of a deleted user.
-pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    forget(context, user, |_| true).map(drop)
+pub(crate) fn remove_of_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    remove_where(context, user, |_| true).map(drop)
 }
 
 /// Removes the devices of a session that has ended.
-pub(crate) fn forget_of_session<V: View>(
+pub(crate) fn remove_of_session<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
     session: Revision,
 ) -> Result<(), Fatal> {
-    forget(context, user, |device| device.session == Some(session)).map(drop)
+    remove_where(context, user, |device| device.session == Some(session)).map(drop)
 }
 
 pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
@@ -197,17 +197,21 @@ pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
 }
 
 /// Removes the user's devices that match `goes`. Returns whether there were any.
-fn forget<V: View>(context: &mut Context<'_, V>, user: UserId, goes: impl Fn(&Device) -> bool) -> Result<bool, Fatal> {
+fn remove_where<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    goes: impl Fn(&Device) -> bool,
+) -> Result<bool, Fatal> {
     let mut devices = of_user(&context.read(), user)?;
     let any = devices.iter().any(&goes);
     if any {
         devices.retain(|device| !goes(device));
-        keep(context, user, devices)?;
+        save(context, user, devices)?;
     }
     Ok(any)
 }
 
-fn keep<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
+fn save<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
     let had_some = context.read().row(at::Devices { user })?.is_some();
     let has_some = !devices.is_empty();
     match has_some {
@@ -216,7 +220,7 @@ fn keep<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device
     }
     if had_some != has_some {
         claims::count_user(context, has_some)?;
-        settings::keep_eager(context, user)?;
+        settings::update_notify_all(context, user)?;
     }
     Ok(())
 }

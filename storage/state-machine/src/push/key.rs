@@ -5,10 +5,10 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
-use super::check_node;
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use super::check_root;
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::keys::at;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::rejection::{Code, Rejection, Stop};
 use crate::version::NOTIFICATIONS;
 use crate::view::View;
@@ -38,7 +38,7 @@ pub struct KeepPushKey {
 }
 
 impl Rules for KeepPushKey {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: NOTIFICATIONS,
         long: false,
         frees_space: true,
@@ -52,13 +52,13 @@ impl Rules for KeepPushKey {
         Ok(())
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        check_node(&context.who)?;
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        check_root(&context.caller)?;
         context.check_conditions(None)?;
         if context.read().row(at::PushKey {})?.is_none() {
-            context.put_unseen(at::PushKey {}, &PushKeyRow { key: self.key });
+            context.put_invisible(at::PushKey {}, &PushKeyRow { key: self.key });
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -66,7 +66,7 @@ impl Rules for KeepPushKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetPushKey;
 
-impl Ask for GetPushKey {
+impl TypedQuery for GetPushKey {
     type Answer = Option<PushKey>;
 
     fn may_take_long(&self) -> bool {
@@ -77,8 +77,8 @@ impl Ask for GetPushKey {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
-        check_node(who)?;
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        check_root(who)?;
         Ok(read.row(at::PushKey {})?.map(|row| row.key))
     }
 }

@@ -2,12 +2,12 @@
 
 use bincode::{Decode, Encode};
 
-use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::ids::{Revision, UserId};
 use crate::journal::Touched;
 use crate::keys::at;
 use crate::overview::check_has_feed;
-use crate::query::{Ask, State};
+use crate::query::{QueryContext, TypedQuery};
 use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::version::NOTIFICATIONS;
 use crate::view::View;
@@ -17,7 +17,7 @@ const TIME_ZONE_BYTES_MAX: usize = 64;
 
 /// Which messages cause a notification. Stored variant tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
-pub enum Notify {
+pub enum NotifyLevel {
     All,
     /// Mentions, and all messages in direct rooms.
     #[default]
@@ -64,29 +64,29 @@ impl QuietHours {
 
 /// The push settings, which apply to all of a user's devices.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub struct Wishes {
-    pub level: Notify,
+pub struct PushSettings {
+    pub level: NotifyLevel,
     pub quiet_hours: Option<QuietHours>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub struct WishesRow {
-    pub(super) wishes: Wishes,
+pub struct PushSettingsRow {
+    pub(super) settings: PushSettings,
     pub(super) rev: Revision,
 }
 
 /// Marks a user who has a device and wants all messages. Outside direct rooms, only these users are checked for a
 /// message without mentions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct EagerRow {}
+pub struct NotifyAllRow {}
 
-/// Updates the user's `EagerRow` after a change of their push settings or devices.
-pub(super) fn keep_eager<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+/// Updates the user's `NotifyAllRow` after a change of their push settings or devices.
+pub(super) fn update_notify_all<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let read = context.read();
-    let level = read.row(at::Wishes { user })?.unwrap_or_default().wishes.level;
-    let is_eager = level == Notify::All && read.row(at::Devices { user })?.is_some();
+    let level = read.row(at::Wishes { user })?.unwrap_or_default().settings.level;
+    let is_eager = level == NotifyLevel::All && read.row(at::Devices { user })?.is_some();
     match (read.row(at::Eager { user })?.is_some(), is_eager) {
-        (false, true) => context.put(at::Eager { user }, &EagerRow {}),
+        (false, true) => context.put(at::Eager { user }, &NotifyAllRow {}),
         (true, false) => context.delete(at::Eager { user }),
         _ => {}
     }
@@ -96,11 +96,11 @@ pub(super) fn keep_eager<V: View>(context: &mut Context<'_, V>, user: UserId) ->
 /// Replaces the caller's push settings.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutNotifications {
-    pub wishes: Wishes,
+    pub wishes: PushSettings,
 }
 
 impl Rules for PutNotifications {
-    const TRAITS: Traits = Traits {
+    const PROPERTIES: CommandProperties = CommandProperties {
         since: NOTIFICATIONS,
         long: false,
         frees_space: false,
@@ -110,17 +110,17 @@ impl Rules for PutNotifications {
         self.wishes.quiet_hours.as_ref().map_or(Ok(()), QuietHours::check)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
-        check_has_feed(&context.read(), &context.who)?;
-        let (wishes, user, rev) = (self.wishes, context.who.id, context.rev);
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        check_has_feed(&context.read(), &context.caller)?;
+        let (wishes, user, rev) = (self.wishes, context.caller.id, context.rev);
         let before = context.read().row(at::Wishes { user })?.unwrap_or_default();
         context.check_conditions(Some(before.rev))?;
-        if before.wishes != wishes {
-            context.put(at::Wishes { user }, &WishesRow { wishes, rev });
-            keep_eager(context, user)?;
+        if before.settings != wishes {
+            context.put(at::Wishes { user }, &PushSettingsRow { settings: wishes, rev });
+            update_notify_all(context, user)?;
             context.touch(Touched::Data { user });
         }
-        Ok(Done::new(Changed))
+        Ok(Applied::new(Changed))
     }
 }
 
@@ -128,8 +128,8 @@ impl Rules for PutNotifications {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetNotifications;
 
-impl Ask for GetNotifications {
-    type Answer = (Wishes, Revision);
+impl TypedQuery for GetNotifications {
+    type Answer = (PushSettings, Revision);
 
     fn may_take_long(&self) -> bool {
         false
@@ -139,8 +139,8 @@ impl Ask for GetNotifications {
         Ok(())
     }
 
-    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let row = read.row(at::Wishes { user: who.id })?.unwrap_or_default();
-        Ok((row.wishes, row.rev))
+        Ok((row.settings, row.rev))
     }
 }

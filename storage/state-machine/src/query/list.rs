@@ -3,22 +3,22 @@
 
 use std::ops::Range;
 
-use crate::keys::Group;
+use crate::keys::KeyGroup;
 use crate::limits::LIMIT_MAX;
 use crate::read::Reader;
 use crate::rejection::{Code, Fatal, Rejection};
 use crate::view::{Pair, View, successor};
 
 /// A page with more rows than this counts as a long query.
-const ROWS_QUICK: u32 = 100;
+const QUICK_ROWS_MAX: u32 = 100;
 
 pub(crate) fn is_long(limit: u32) -> bool {
-    limit > ROWS_QUICK
+    limit > QUICK_ROWS_MAX
 }
 
 /// A page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listed<T, C = String> {
+pub struct ListPage<T, C = String> {
     pub items: Vec<T>,
     /// The cursor of the page's last item, if more items follow. The next page begins after it.
     pub next: Option<C>,
@@ -39,12 +39,12 @@ pub(crate) fn check_limit(limit: u32) -> Result<(), Rejection> {
 /// `None` to skip it. `cursor` makes the cursor from the last item.
 pub(crate) fn list<V: View + ?Sized, T, C>(
     read: &Reader<'_, V>,
-    group: Group,
+    group: KeyGroup,
     after: Option<Vec<u8>>,
     limit: u32,
     item: impl Fn(&[u8], &[u8]) -> Result<Option<T>, Fatal>,
     cursor: impl FnOnce(&T) -> C,
-) -> Result<Listed<T, C>, Fatal> {
+) -> Result<ListPage<T, C>, Fatal> {
     let limit = limit as usize;
     let Range { mut start, end } = group.range(read.space);
     if let Some(key) = after {
@@ -61,12 +61,12 @@ pub(crate) fn list<V: View + ?Sized, T, C>(
         if items.len() > limit {
             items.truncate(limit);
             let next = items.last().map(cursor);
-            return Ok(Listed { items, next });
+            return Ok(ListPage { items, next });
         }
         match pairs.last() {
             // Some rows were skipped, so more items may follow.
             Some((last, _)) if pairs.len() == wanted => start = successor(last),
-            _ => return Ok(Listed { items, next: None }),
+            _ => return Ok(ListPage { items, next: None }),
         }
     }
 }

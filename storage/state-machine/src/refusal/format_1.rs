@@ -1,7 +1,7 @@
 //! The words of refusals as the first release stores them. Never edit any: nodes of different builds must store the same
 //! bytes while the cluster version is below 4. New words go into `Refusal::text`.
 
-use super::{Gone, Refusal, RoomRule, RootsOnly};
+use super::{EntityKind, PrivilegedAction, Refusal, RoomAction};
 
 pub(super) fn text(refusal: &Refusal) -> String {
     match refusal {
@@ -13,7 +13,7 @@ pub(super) fn text(refusal: &Refusal) -> String {
         Refusal::NotAllowed { rule, room } => format!("{} the room \"{room}\"", room_rule(*rule)),
         Refusal::OnlyRoot { what } => roots_only(*what).to_owned(),
         Refusal::UserExists { user } => format!("there is a user \"{user}\" already"),
-        Refusal::OnlyTheUserHimself { user } => format!("only \"{user}\" and root change this user"),
+        Refusal::OnlySelfOrAdmin { user } => format!("only \"{user}\" and root change this user"),
         Refusal::InTooManyRooms { user, rooms_max } => {
             format!("\"{user}\" is in more than {rooms_max} rooms and must leave some first")
         }
@@ -82,9 +82,9 @@ pub(super) fn text(refusal: &Refusal) -> String {
         Refusal::KeyUsed => "the Idempotency-Key was used with another request".to_owned(),
         Refusal::GoneSince { what, rev } => {
             let what = match what {
-                Gone::User => "user",
-                Gone::Room => "room",
-                Gone::Message => "message",
+                EntityKind::User => "user",
+                EntityKind::Room => "room",
+                EntityKind::Message => "message",
             };
             format!("the {what} was changed at revision {rev} and is gone since")
         }
@@ -96,30 +96,30 @@ pub(super) fn text(refusal: &Refusal) -> String {
     }
 }
 
-fn room_rule(rule: RoomRule) -> &'static str {
+fn room_rule(rule: RoomAction) -> &'static str {
     match rule {
-        RoomRule::Change => "only its owners and moderators change",
-        RoomRule::Delete => "only its owners delete",
-        RoomRule::Members => "not every member decides who is in",
-        RoomRule::Edit => "only its sender edits a message of",
-        RoomRule::Redact => "only its sender, the owners and the moderators redact a message of",
+        RoomAction::Change => "only its owners and moderators change",
+        RoomAction::Delete => "only its owners delete",
+        RoomAction::Members => "not every member decides who is in",
+        RoomAction::Edit => "only its sender edits a message of",
+        RoomAction::Redact => "only its sender, the owners and the moderators redact a message of",
         // Later kinds are never refused below version 4, so this text is never stored.
         _ => "your role does not allow this in",
     }
 }
 
-fn roots_only(what: RootsOnly) -> &'static str {
+fn roots_only(what: PrivilegedAction) -> &'static str {
     match what {
-        RootsOnly::CreateUser => "only root makes users",
-        RootsOnly::SendForOthers => "only root sends for others or at another time",
-        RootsOnly::RaiseVersion => "only root raises the cluster version",
-        RootsOnly::SignIn => "only the node signs users in",
-        RootsOnly::AbandonLock => "only the node gives up who waited at it",
-        RootsOnly::DropWaiters => "only root gives up who waited at a node",
-        RootsOnly::Sweep => "only root sweeps",
-        RootsOnly::ReadCredentials => "only the node verifies passwords",
-        RootsOnly::TrimJournal => "only root trims the journal",
-        RootsOnly::KeepPlace => "only root keeps places in the journal",
+        PrivilegedAction::CreateUser => "only root makes users",
+        PrivilegedAction::SendForOthers => "only root sends for others or at another time",
+        PrivilegedAction::RaiseVersion => "only root raises the cluster version",
+        PrivilegedAction::SignIn => "only the node signs users in",
+        PrivilegedAction::AbandonLock => "only the node gives up who waited at it",
+        PrivilegedAction::DropWaiters => "only root gives up who waited at a node",
+        PrivilegedAction::Sweep => "only root sweeps",
+        PrivilegedAction::ReadCredentials => "only the node verifies passwords",
+        PrivilegedAction::TrimJournal => "only root trims the journal",
+        PrivilegedAction::KeepPlace => "only root keeps places in the journal",
         // Later kinds are never refused below version 4, so this text is never stored.
         _ => "only root may do this",
     }

@@ -110,7 +110,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(300))]
 
         #[test]
-        fn a_row_is_read_alike_in_both_ways(row in row(), damage in any::<(usize, u8)>(), cut in any::<usize>()) {
+        fn borrowed_and_owned_decoding_agree(row in row(), damage in any::<(usize, u8)>(), cut in any::<usize>()) {
             let bytes = row.to_bytes();
             let borrowed = MessageRowRef::from_bytes(&bytes).unwrap();
             prop_assert_eq!((borrowed.head, borrowed.sender), (row.head, row.sender));

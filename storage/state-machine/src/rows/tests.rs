@@ -7,7 +7,7 @@ use crate::apply::{
 };
 use crate::command::{Caller, Command, Conditions, EntryMeta, Envelope, Idempotency, IfLock, PackedEntry, Patch};
 use crate::ids::{FencingToken, SpaceId};
-use crate::refusal::{RoomRule, RootsOnly};
+use crate::refusal::{PrivilegedAction, RoomAction};
 use crate::rejection::Code;
 use crate::version::{VERSION_FIRST, VERSION_MAX};
 use crate::{
@@ -67,11 +67,11 @@ fn tail() -> RoomTailRow {
         members: 4,
         owners: 5,
         rev: Revision(6),
-        told: Since(Revision(0)),
+        feed_rev: Since(Revision(0)),
         count: Since(0),
-        uncounted: Since(None),
-        gone: Since(0),
-        speakers: Since::default(),
+        uncounted_through: Since(None),
+        removed_count: Since(0),
+        recent_senders: Since::default(),
     }
 }
 
@@ -83,11 +83,11 @@ fn member(muted: bool) -> MemberRow {
         joined_seq: Seq(3),
         rev: Revision(4),
         muted: Since(muted),
-        joined: Since(Revision(0)),
+        joined_rev: Since(Revision(0)),
         read: Since(Seq(0)),
         read_count: Since(0),
         delivered: Since(Seq(0)),
-        receipt: Since(Revision(0)),
+        receipt_rev: Since(Revision(0)),
     }
 }
 
@@ -135,7 +135,7 @@ fn rows_of_locks() {
             owner: "o".to_owned(),
             caller: UserId(1),
             waiter: WaiterId(2),
-            home: Home { node: 3, run: RunId(4) },
+            home: WaiterNode { node: 3, run: RunId(4) },
             ttl_ms: 5,
             asked_ms: 6,
             deadline_ms: 7,
@@ -145,25 +145,25 @@ fn rows_of_locks() {
         },
         "2501016f010203040506070001016b",
     );
-    golden(HomeWaiterRow { run: RunId(1) }, "260101");
+    golden(NodeWaiterRow { run: RunId(1) }, "260101");
     for (decided, bytes) in [
-        (Decided::MessageEdited { rev: Revision(1) }, "1b0101020a01"),
+        (StoredResult::MessageEdited { rev: Revision(1) }, "1b0101020a01"),
         (
-            Decided::LockWaiting {
+            StoredResult::LockWaiting {
                 lock: LockId(1),
                 since: Revision(2),
             },
             "1b0101020b0102",
         ),
         (
-            Decided::LockGranted {
+            StoredResult::LockGranted {
                 token: FencingToken(1),
                 expires_ms: 2,
             },
             "1b0101020c0102",
         ),
         (
-            Decided::LockRenewed {
+            StoredResult::LockRenewed {
                 owner: "o".to_owned(),
                 token: FencingToken(1),
                 expires_ms: 2,
@@ -322,8 +322,8 @@ fn rows_of_version_4() {
         },
         "1804fb2c0102fb2d01010701610474657874010163010401027b7d01026869010500010301036120620400",
     );
-    let mut speakers = [None; SPEAKERS_MAX];
-    speakers[0] = Some(Speaker {
+    let mut speakers = [None; RECENT_SENDERS_MAX];
+    speakers[0] = Some(RecentSender {
         user: UserId(1),
         seq: Seq(2),
         count: 3,
@@ -331,8 +331,8 @@ fn rows_of_version_4() {
     golden(
         RoomTailRow {
             count: Since(7),
-            uncounted: Since(Some(Seq(1))),
-            speakers: Since(speakers),
+            uncounted_through: Since(Some(Seq(1))),
+            recent_senders: Since(speakers),
             ..tail()
         },
         "150401020304050600070101000101020300000000000000",
@@ -375,7 +375,7 @@ fn rows_of_version_4() {
     );
     golden(JournalStartRow { after: Revision(300) }, "2801fb2c01");
     golden(
-        PlaceRow {
+        CursorRow {
             position: Position::after(Epoch(1), SpaceId::MAIN, Revision(2)),
         },
         "2901010102fcffffffff",
@@ -395,14 +395,14 @@ fn refusals() {
         Refusal::NoMessage { room: room(), seq },
         Refusal::NotAMember { room: room() },
         Refusal::NotAllowed {
-            rule: RoomRule::Redact,
+            rule: RoomAction::Redact,
             room: room(),
         },
         Refusal::OnlyRoot {
-            what: RootsOnly::KeepPlace,
+            what: PrivilegedAction::KeepPlace,
         },
         Refusal::UserExists { user: user() },
-        Refusal::OnlyTheUserHimself { user: user() },
+        Refusal::OnlySelfOrAdmin { user: user() },
         Refusal::InTooManyRooms {
             user: user(),
             rooms_max: 1,
@@ -484,7 +484,7 @@ fn refusals() {
         DedupRow {
             fingerprint: 1,
             expires_ms: 2,
-            decided: Decided::refused(Refusal::TokenUsed, 4),
+            decided: StoredResult::refused(Refusal::TokenUsed, 4),
         },
         "1b0101020e1a",
     );
@@ -495,7 +495,7 @@ fn decisions() {
     let (rev, at_ms) = (Revision(1), 2);
     for (decided, bytes) in [
         (
-            Decided::UserCreated {
+            StoredResult::UserCreated {
                 id: UserId(3),
                 rev,
                 at_ms,
@@ -503,11 +503,11 @@ fn decisions() {
             "1b01fe000000000000000000000000100000000800030102",
         ),
         (
-            Decided::UserUpdated { id: UserId(3), rev },
+            StoredResult::UserUpdated { id: UserId(3), rev },
             "1b01fe0000000000000000000000001000000008010301",
         ),
         (
-            Decided::RoomCreated {
+            StoredResult::RoomCreated {
                 id: RoomId(3),
                 rev,
                 at_ms,
@@ -516,11 +516,11 @@ fn decisions() {
             "1b01fe00000000000000000000000010000000080203010204",
         ),
         (
-            Decided::RoomUpdated { id: RoomId(3), rev },
+            StoredResult::RoomUpdated { id: RoomId(3), rev },
             "1b01fe0000000000000000000000001000000008030301",
         ),
         (
-            Decided::Member {
+            StoredResult::Member {
                 role: Role::Member,
                 joined_at_ms: at_ms,
                 joined_seq: Seq(3),
@@ -529,9 +529,9 @@ fn decisions() {
             },
             "1b01fe0000000000000000000000001000000008040002030101",
         ),
-        (Decided::Deleted, "1b01fe000000000000000000000000100000000805"),
+        (StoredResult::Deleted, "1b01fe000000000000000000000000100000000805"),
         (
-            Decided::Sent {
+            StoredResult::Sent {
                 seq: Seq(3),
                 rev,
                 sent_at_ms: at_ms,
@@ -539,19 +539,22 @@ fn decisions() {
             "1b01fe000000000000000000000000100000000806030102",
         ),
         (
-            Decided::SentBatch {
+            StoredResult::SentBatch {
                 runs: vec![(Seq(3), 4)],
                 rev,
             },
             "1b01fe00000000000000000000000010000000080701030401",
         ),
         (
-            Decided::Refused(Rejection::new(Code::Conflict, "no")),
+            StoredResult::Refused(Rejection::new(Code::Conflict, "no")),
             "1b01fe0000000000000000000000001000000008080a026e6f",
         ),
-        (Decided::VersionRaised, "1b01fe000000000000000000000000100000000809"),
         (
-            Decided::MessageEdited { rev },
+            StoredResult::VersionRaised,
+            "1b01fe000000000000000000000000100000000809",
+        ),
+        (
+            StoredResult::MessageEdited { rev },
             "1b01fe00000000000000000000000010000000080a01",
         ),
     ] {
@@ -762,7 +765,7 @@ fn envelopes() {
                 wait_ms: 2,
                 data: some(),
                 waiter: WaiterId(3),
-                home: Home { node: 4, run: RunId(5) },
+                home: WaiterNode { node: 4, run: RunId(5) },
             })),
             "010101000172000000000e016e016e0102010173030405",
         ),

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
 use crate::journal::{self, Touched};
-use crate::keys::{Group, Place, at};
+use crate::keys::{KeyGroup, RowKey, at};
 use crate::read::Reader;
 use crate::rejection::Fatal;
 use crate::rows::{JournalRow, MessageRowRef, Row};
@@ -42,7 +42,7 @@ pub fn texts(
     let key = |(room, seq)| at::Message { room, seq }.encode(space);
     let (mut seen, mut next) = (0, None);
     view.visit(&key(range.start), &key(range.end), false, limit, &mut |key, value| {
-        let (at::Message { room, seq }, row) = (Place::decode(key)?, MessageRowRef::from_bytes(value)?);
+        let (at::Message { room, seq }, row) = (RowKey::decode(key)?, MessageRowRef::from_bytes(value)?);
         visit(Text {
             id: (room, seq),
             created: row.head.created_rev,
@@ -66,16 +66,16 @@ pub fn first_kept(view: &dyn View, space: SpaceId, room: RoomId) -> Result<Seq, 
 /// The changes to message texts in a range of the journal. They are grouped by room, so that new messages can be read
 /// in runs.
 #[derive(Debug, Default)]
-pub struct Stale {
+pub struct TextChanges {
     /// The last revision of the range.
     pub through: Revision,
-    pub rooms: BTreeMap<RoomId, StaleRoom>,
+    pub rooms: BTreeMap<RoomId, RoomTextChanges>,
     /// The number of changed messages and rooms in the range.
     pub count: u64,
 }
 
 #[derive(Debug, Default)]
-pub struct StaleRoom {
+pub struct RoomTextChanges {
     pub sent: Option<Range<Seq>>,
     /// Earlier messages that were edited or redacted.
     pub rewritten: BTreeSet<Seq>,
@@ -83,7 +83,7 @@ pub struct StaleRoom {
     pub may_be_cut: bool,
 }
 
-impl Stale {
+impl TextChanges {
     /// Extends the range by whole log entries, until `count` reaches `count_max`. Returns false if the journal does not
     /// reach back to the end of the range.
     pub fn read_on(&mut self, view: &dyn View, space: SpaceId, count_max: u64) -> Result<bool, Fatal> {
@@ -93,7 +93,7 @@ impl Stale {
         }
         let rev = journal::row_of(view, space, after)?.unwrap_or(after);
         let from = at::Journal { rev }.encode(space);
-        let to = Group::all::<at::Journal>().range(space).end;
+        let to = KeyGroup::all::<at::Journal>().range(space).end;
         let mut rows = 0;
         view.visit(&from, &to, false, ROWS_AT_ONCE, &mut |key, value| {
             rows += 1;
@@ -102,7 +102,7 @@ impl Stale {
                 for (offset, touched) in JournalRow::from_bytes(value)?.touched {
                     let rev = Revision(first.0 + u64::from(offset));
                     if rev > after {
-                        self.note(touched);
+                        self.add(touched);
                         self.through = rev;
                     }
                 }
@@ -115,7 +115,7 @@ impl Stale {
         Ok(true)
     }
 
-    fn note(&mut self, touched: Touched) {
+    fn add(&mut self, touched: Touched) {
         match touched {
             Touched::Messages { room, first, last } => {
                 let sent = &mut self.rooms.entry(room).or_default().sent;

@@ -7,10 +7,10 @@ use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX,
 };
 use quorate_state_machine::{
-    Answered, Caller, Code, Command, CreateRoom, DeleteRoom, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch,
-    GetPosition, GetRoom, ListRooms, NewMessage, News, NewsBody, NewsPage, Own, PinMessage, Position, PutMember,
-    RaiseVersion, React, RedactMessage, RemoveMember, Revision, RoomKind, SendMessages, Seq, SpaceId, UpdateRoom,
-    UpdateUser, VERSION_MAX,
+    Caller, Code, Command, CreateRoom, DeleteRoom, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch, FeedEvent,
+    FeedEventBody, FeedPage, GetPosition, GetRoom, ListRooms, NewMessage, PinMessage, Position, PrivateEvent,
+    PutMember, QueryResult, RaiseVersion, React, RedactMessage, RemoveMember, Revision, RoomKind, SendMessages, Seq,
+    SpaceId, UpdateRoom, UpdateUser, VERSION_MAX,
 };
 
 use crate::properties::by_room;
@@ -32,18 +32,21 @@ fn apply_ok(world: &mut World, commands: &[Envelope]) {
     }
 }
 
-type FeedQuery = fn(&World, Caller, Position) -> Answered<NewsPage>;
+type FeedQuery = fn(&World, Caller, Position) -> QueryResult<FeedPage>;
 
 /// Reads the user's whole feed after a revision, page by page.
-fn read_feed(world: &World, feed_query: FeedQuery, user: &str, after: Revision) -> Vec<News> {
+fn read_feed(world: &World, feed_query: FeedQuery, user: &str, after: Revision) -> Vec<FeedEvent> {
     let mut position = Position::after(Epoch::FIRST, SpaceId::MAIN, after);
     let mut received = Vec::new();
     loop {
-        let page = feed_query(world, Caller::User(user.to_owned()), position).answer.unwrap();
+        let page = feed_query(world, Caller::User(user.to_owned()), position)
+            .answer
+            .unwrap();
         // A page may exceed its limit, because a change is never split unless it is a batch.
         assert!(page.news.len() < 256 + 300, "{}", page.news.len());
         // Skip profile events, because the two feed queries report them differently.
-        let is_comparable = |news: &News| !matches!(news.body, NewsBody::Profile(_) | NewsBody::AllProfiles);
+        let is_comparable =
+            |news: &FeedEvent| !matches!(news.body, FeedEventBody::Profile(_) | FeedEventBody::AllProfiles);
         received.extend(page.news.into_iter().filter(is_comparable));
         assert_ne!(page.next, position, "the position must advance");
         position = page.next;
@@ -63,7 +66,7 @@ fn both_feed_queries_return_the_same_events_in_pages() {
         &[root(RaiseVersion { to: 4 }.into()), create_user("a"), create_user("b")],
     );
     let send = |room: usize, count: usize| {
-        let mut send = world::say(&format!("r{room}"), &"x".repeat(room));
+        let mut send = world::send_text(&format!("r{room}"), &"x".repeat(room));
         if let Command::SendMessages(SendMessages { messages, .. }) = &mut send.command {
             *messages = vec![messages[0].clone(); count];
         }
@@ -82,7 +85,7 @@ fn both_feed_queries_return_the_same_events_in_pages() {
     apply_ok(&mut world, &[root(rename.into()), send(7, 2)]);
 
     let all = |feed_query| read_feed(&world, feed_query, "a", begun);
-    let (near, far) = (all(World::news), all(World::news_of_rooms));
+    let (near, far) = (all(World::user_feed), all(World::user_feed_by_rooms));
     assert_eq!(near.len(), 2001 + 900 + ROOMS + 2);
     assert_eq!(by_room(&near), by_room(&far));
 }
@@ -99,7 +102,7 @@ fn a_member_who_rejoins_starts_with_the_room_summary() {
         }
     };
     let say = |n: usize| {
-        let send = |_| world::say("r", "x");
+        let send = |_| world::send_text("r", "x");
         (0..n).map(send).collect::<Vec<_>>()
     };
     apply_ok(
@@ -116,14 +119,14 @@ fn a_member_who_rejoins_starts_with_the_room_summary() {
     apply_ok(&mut world, &say(300));
     apply_ok(&mut world, &[member(true)]);
     apply_ok(&mut world, &say(1));
-    for feed_query in [World::news as FeedQuery, World::news_of_rooms] {
+    for feed_query in [World::user_feed as FeedQuery, World::user_feed_by_rooms] {
         let news = read_feed(&world, feed_query, "a", begun);
         let received = news.iter().map(|news| match &news.body {
-            NewsBody::Joined { .. } => "joined",
-            NewsBody::Own(_) => "left",
-            NewsBody::Room { .. } => "message",
-            NewsBody::Receipt { .. } | NewsBody::Unread { .. } => "read",
-            NewsBody::Profile(_) | NewsBody::AllProfiles => "user",
+            FeedEventBody::Joined { .. } => "joined",
+            FeedEventBody::Own(_) => "left",
+            FeedEventBody::Room { .. } => "message",
+            FeedEventBody::Receipt { .. } | FeedEventBody::Unread { .. } => "read",
+            FeedEventBody::Profile(_) | FeedEventBody::AllProfiles => "user",
         });
         assert_eq!(received.collect::<Vec<_>>(), ["left", "joined", "message"]);
     }
@@ -154,12 +157,14 @@ fn members_beyond_the_limit_also_learn_of_a_room_deletion() {
         &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
     );
     for user in [&names[0], names.last().unwrap()] {
-        for feed_query in [World::news as FeedQuery, World::news_of_rooms] {
+        for feed_query in [World::user_feed as FeedQuery, World::user_feed_by_rooms] {
             let page = feed_query(&world, Caller::User(user.clone()), begun).answer.unwrap();
-            let left = NewsBody::Own(Own::Left { room: "big".to_owned() });
+            let left = FeedEventBody::Own(PrivateEvent::Left { room: "big".to_owned() });
             let received = page.news.into_iter().map(|news| news.body);
             assert_eq!(
-                received.filter(|body| *body != NewsBody::AllProfiles).collect::<Vec<_>>(),
+                received
+                    .filter(|body| *body != FeedEventBody::AllProfiles)
+                    .collect::<Vec<_>>(),
                 [left]
             );
         }

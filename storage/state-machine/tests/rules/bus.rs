@@ -5,7 +5,7 @@ use quorate_state_machine::apply::Response;
 use quorate_state_machine::changes::ChangeKind;
 use quorate_state_machine::elections::CANDIDATES_MAX;
 use quorate_state_machine::keys::Key;
-use quorate_state_machine::query::{Standing, standing};
+use quorate_state_machine::query::{StateProgress, progress};
 use quorate_state_machine::services::INSTANCES_MAX;
 use quorate_state_machine::{
     BreakLock, Caller, Code, Command, Condition, DeleteCandidate, DeleteInstance, DeleteRecord, Election, EntryMeta,
@@ -15,7 +15,7 @@ use quorate_state_machine::{
 };
 
 use crate::line::Part;
-use crate::new_life::begin_anew;
+use crate::new_life::begin_new_epoch;
 use crate::scripts::{envelope, word};
 use crate::show::{self, optional, quoted, token};
 use crate::world::{World, root};
@@ -203,14 +203,17 @@ pub(crate) fn run(world: &mut World, elapsed_ms: u64, line: &str) -> Outcome {
     world.apply(EntryMeta { elapsed_ms, wall_ms: 0 }, &envelope(line))
 }
 
-pub(crate) fn stands(world: &World) -> Standing {
-    standing(&world.memory, SpaceId::MAIN).unwrap()
+pub(crate) fn store_status(world: &World) -> StateProgress {
+    progress(&world.memory, SpaceId::MAIN).unwrap()
 }
 
 /// Applies ticks at `at_ms` until nothing more is due, and returns the topics that were woken.
 pub(crate) fn sweep(world: &mut World, at_ms: u64) -> Vec<Topic> {
     let mut topics = Vec::new();
-    while stands(world).next_expiry_ms.is_some_and(|next_ms| next_ms <= at_ms) {
+    while store_status(world)
+        .next_expiry_ms
+        .is_some_and(|next_ms| next_ms <= at_ms)
+    {
         topics.extend(run(world, at_ms, "tick").topics);
     }
     topics
@@ -237,7 +240,7 @@ fn a_heartbeat_stores_the_clock_and_wakes_nobody() {
             (beat.revision, beat.topics, beat.touched),
             (Revision(1), vec![], vec![])
         );
-        let now = stands(&world);
+        let now = store_status(&world);
         assert_eq!((now.elapsed_ms, now.next_expiry_ms), (500, Some(700)), "{put}");
         assert_eq!(sweep(&mut world, 700), topics);
         assert_eq!(count(&world, |key| matches!(key, Key::Expiry(_))), 0);
@@ -292,8 +295,8 @@ fn after_a_restore_records_still_expire_and_nobody_leads() {
     ] {
         run(&mut old, 0, line).response.unwrap();
     }
-    let mut world = begin_anew(&old, 1_800_000_000_000_000);
-    assert_eq!(stands(&world).next_expiry_ms, Some(3901));
+    let mut world = begin_new_epoch(&old, 1_800_000_000_000_000);
+    assert_eq!(store_status(&world).next_expiry_ms, Some(3901));
     let ended = |key: Key<'_>| {
         let name = format!("{key:?}");
         ["Service", "Instance", "Election", "Candidate", "Sharer"]

@@ -5,22 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use quorate_state_machine::apply::Response;
-use quorate_state_machine::changes::{ChangeKind, Content, Item, ListChanges, Shown, Start, Wanted};
+use quorate_state_machine::changes::{ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, Start};
 use quorate_state_machine::consumers::{
-    ATTEMPTS_DEFAULT, DEAD_MAX, DeleteQueue, Delivery, DeliveryId, DeliveryState, GetQueue, ListLetters, ListQueues,
+    ATTEMPTS_DEFAULT, DEAD_MAX, DeleteQueue, Delivery, DeliveryId, DeliveryState, GetQueue, ListDeliveries, ListQueues,
     Nack, PENDING_MAX, Peek, Peeked, PutGroup, Queue, QueueInfo, QueueKind, Requeue, Runner, SettleDeliveries,
     TakeDeliveries, Taken,
 };
 use quorate_state_machine::hooks::{Endpoint, ListRunningHooks, PauseHook, Paused, PutHook};
 use quorate_state_machine::incoming::{AddIncoming, DeleteIncoming, FindIncoming, ListIncoming};
-use quorate_state_machine::journal::order;
+use quorate_state_machine::journal::sort_key;
 use quorate_state_machine::{Caller, Command, EntryMeta, Envelope, Revision, RoomChangeBody, RoomId, TokenHash};
 
 use crate::line::Part;
-use crate::new_life::begin_anew;
+use crate::new_life::begin_new_epoch;
 use crate::scripts::{commands, word};
 use crate::show;
-use crate::world::{World, root, say};
+use crate::world::{World, root, send_text};
 
 /// Parses `hook:NAME` as a hook, and any other word as the name of a group.
 fn queue(part: &mut Part) -> Queue {
@@ -33,9 +33,9 @@ fn items<T: std::str::FromStr<Err: std::fmt::Debug>>(part: &mut Part, name: &str
     Some(text.split(',').map(|item| item.parse().unwrap()).collect())
 }
 
-fn wanted(part: &mut Part) -> Wanted {
+fn wanted(part: &mut Part) -> ChangeSelector {
     let kinds = items::<String>(part, "kinds");
-    Wanted {
+    ChangeSelector {
         room: part.take("room"),
         events: kinds.map(|kinds| kinds.iter().map(|kind| ChangeKind::named(kind).unwrap()).collect()),
     }
@@ -154,7 +154,7 @@ pub(crate) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             })
         }
         "bus-letters" => {
-            let question = ListLetters {
+            let question = ListDeliveries {
                 queue: queue(part),
                 state: match word(part).as_str() {
                     "pending" => DeliveryState::Pending,
@@ -210,7 +210,7 @@ fn item(item: &Item) -> String {
     format!("{} {}", item.position, item.kind.name())
 }
 
-fn shown(shown: &Shown) -> String {
+fn shown(shown: &ChangeView) -> String {
     let content = match &shown.content {
         Content::InRoom(
             RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) | RoomChangeBody::Redacted(message),
@@ -282,7 +282,7 @@ fn queue_info(world: &World, queue: Queue) -> Box<QueueInfo> {
 fn feed(world: &World, limit: u32) -> Vec<Item> {
     let (mut from, mut all) = (Start::Oldest, Vec::new());
     loop {
-        let wanted = Wanted::default();
+        let wanted = ChangeSelector::default();
         let page = world.query(Caller::Root, ListChanges { from, wanted, limit });
         let page = page.answer.unwrap();
         all.extend(page.changes.iter().map(|shown| shown.item));
@@ -371,7 +371,7 @@ proptest! {
             for step in steps {
                 match step {
                     Step::Send { room, count } => {
-                        let mut send = say(["a", "b", "c"][room], "x");
+                        let mut send = send_text(["a", "b", "c"][room], "x");
                         if let Command::SendMessages(batch) = &mut send.command {
                             batch.messages = vec![batch.messages[0].clone(); count];
                         }
@@ -415,7 +415,7 @@ proptest! {
         }
         let mut expected = feed(&world, 500);
         prop_assert_eq!(&feed(&world, 2), &expected);
-        prop_assert!(expected.is_sorted_by(|one, other| order(one.position) < order(other.position)));
+        prop_assert!(expected.is_sorted_by(|one, other| sort_key(one.position) < sort_key(other.position)));
         expected.retain(|item| !only_a || item.room() == Some(RoomId(1)));
         let info = queue_info(&world, Queue::group("g"));
         let delivered: u32 = members.attempts.values().sum();
@@ -470,7 +470,7 @@ fn the_oldest_dead_letter_makes_room() {
     }
     let counters = queue_info(&world, Queue::group("g")).counters;
     assert_eq!((counters.dead, counters.dropped), (DEAD_MAX, 400));
-    let oldest = ListLetters {
+    let oldest = ListDeliveries {
         queue: Queue::group("g"),
         state: DeliveryState::Dead,
         after: None,
@@ -485,11 +485,11 @@ fn the_oldest_dead_letter_makes_room() {
 fn a_page_of_large_messages_ends_early_and_leaves_out_nothing() {
     let mut world = store("");
     for _ in 0..70 {
-        world.apply(EntryMeta::default(), &say("a", &"x".repeat(64 << 10)));
+        world.apply(EntryMeta::default(), &send_text("a", &"x".repeat(64 << 10)));
     }
     let question = ListChanges {
         from: Start::Oldest,
-        wanted: Wanted {
+        wanted: ChangeSelector {
             room: None,
             events: Some(BTreeSet::from([ChangeKind::Message])),
         },
@@ -503,7 +503,7 @@ fn a_page_of_large_messages_ends_early_and_leaves_out_nothing() {
 #[test]
 fn after_a_restore_hooks_are_paused_and_groups_report_the_gap() {
     let old = store("bus-group g\nbus-hook h u\nsend a x\nbus-take g taker=1\nsend a y");
-    let mut world = begin_anew(&old, 1 << 50);
+    let mut world = begin_new_epoch(&old, 1 << 50);
     let hook = queue_info(&world, Queue::hook("h")).hook.unwrap();
     assert_eq!(hook.paused, Some(Paused::Restored));
     assert_eq!(world.query(Caller::Root, ListRunningHooks).answer.unwrap(), []);

@@ -10,9 +10,9 @@ use quorate_state_machine::records::{ListRecords, PutRecord};
 use quorate_state_machine::rejection::Fatal;
 use quorate_state_machine::view::{Change, Visitor};
 use quorate_state_machine::{
-    Ask, Caller, Command, Conditions, CreateRoom, CreateUser, EditMessage, EntryMeta, Envelope, Epoch, GetChanges,
-    GetPage, MemoryView, NewMessage, Overlay, Page, Position, Query, RaiseVersion, RedactMessage, Rejection, Revision,
-    RoomCursor, RoomKind, SendMessages, Seq, SpaceId, VERSION_MAX, View, apply, query,
+    Caller, Command, Conditions, CreateRoom, CreateUser, EditMessage, EntryMeta, Envelope, Epoch, GetChanges, GetPage,
+    MemoryView, NewMessage, Overlay, Page, Position, Query, RaiseVersion, RedactMessage, Rejection, Revision,
+    RoomCursor, RoomKind, SendMessages, Seq, SpaceId, TypedQuery, VERSION_MAX, View, apply, query,
 };
 
 use crate::scripts;
@@ -199,7 +199,7 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
     }
 }
 
-fn ask<Q: Ask>(view: &Counting, question: Q) -> Result<Q::Answer, Rejection> {
+fn ask<Q: TypedQuery>(view: &Counting, question: Q) -> Result<Q::Answer, Rejection> {
     let mut asked = Query {
         space: SpaceId::MAIN,
         caller: Caller::Root,
@@ -270,7 +270,7 @@ fn a_page_costs_the_same_in_a_long_room() {
 
 /// Returns a store with a room of `ida` and `max` and the threads 1 and 2, after applying `lines`. Each line is
 /// repeated the given number of times within one entry.
-pub(crate) fn threads(lines: &[(&str, usize)]) -> World {
+pub(crate) fn world_with_threads(lines: &[(&str, usize)]) -> World {
     let mut world = World::default();
     let room = [
         ("raise-version 4", 1),
@@ -309,7 +309,12 @@ const REPLY_IN_1: &str = "@max send r yes thread=1";
 #[test]
 fn a_reply_costs_the_same_however_many_mentions_wait_in_other_threads() {
     let rows_read = |calls| {
-        let world = threads(&[(MENTION_IN_2, calls), (REPLY_IN_1, 1), (MENTION_IN_2, calls), (MENTION_IN_1, 1)]);
+        let world = world_with_threads(&[
+            (MENTION_IN_2, calls),
+            (REPLY_IN_1, 1),
+            (MENTION_IN_2, calls),
+            (MENTION_IN_1, 1),
+        ]);
         cost(&world, REPLY_IN_1).0
     };
     assert_eq!(rows_read(40), rows_read(400));
@@ -319,7 +324,7 @@ fn a_reply_costs_the_same_however_many_mentions_wait_in_other_threads() {
 fn a_thread_costs_the_same_however_many_other_mentions_lie_between_its_replies() {
     let rows_read = |answers| {
         let between = [("@ida send r more thread=1", 1), (MENTION_IN_2, 1)].repeat(answers);
-        let world = threads(&[&[(REPLY_IN_1, 1), VERSION_5, (MENTION_IN_1, 1)][..], &between].concat());
+        let world = world_with_threads(&[&[(REPLY_IN_1, 1), VERSION_5, (MENTION_IN_1, 1)][..], &between].concat());
         let read = format!("@max read-thread r 1 {}", 2 * answers + 3);
         [REPLY_IN_1, &read].map(|line| cost(&world, line).0)
     };
@@ -331,7 +336,7 @@ fn a_group_that_wants_some_kinds_costs_the_same_however_many_others_were_written
     let rows_read = |blocks: usize, wanted: &[(&str, usize)]| {
         let others = vec![("@ida send r x", 1); 64 * blocks];
         let group = [VERSION_5, ("bus-group g kinds=pin,record", 1)];
-        let world = threads(&[&group, &others[..], wanted, &others].concat());
+        let world = world_with_threads(&[&group, &others[..], wanted, &others].concat());
         let counting = Counting::new(&world);
         let peek = Peek {
             queue: Queue::group("g"),
@@ -353,7 +358,7 @@ fn a_group_that_wants_some_kinds_costs_the_same_however_many_others_were_written
 #[test]
 fn dropping_some_waiters_costs_the_same_however_many_are_left() {
     let rows_read = |locks| {
-        let mut world = threads(&[]);
+        let mut world = world_with_threads(&[]);
         for lock in 0..locks {
             let line = format!("lock l{lock} a ttl=1000 wait=9000 waiter=1 node=2");
             world.entry(EntryMeta::default(), &vec![scripts::envelope(&line); 101]);
@@ -368,7 +373,7 @@ fn dropping_some_waiters_costs_the_same_however_many_are_left() {
 #[test]
 fn a_page_of_large_records_reads_few_beyond_its_end() {
     let rows_read = |records: usize| {
-        let mut world = threads(&[]);
+        let mut world = world_with_threads(&[]);
         for number in 0..records {
             let put = PutRecord {
                 collection: "large".to_owned(),
@@ -396,7 +401,7 @@ fn a_page_of_large_records_reads_few_beyond_its_end() {
 #[test]
 fn a_reply_clears_mentions_only_among_the_newest_thousand() {
     for (own, newer_elsewhere, left) in [(1, 999, 0), (1, 1000, 1), (70, 950, 20), (1003, 0, 3)] {
-        let world = threads(&[(MENTION_IN_1, own), (MENTION_IN_2, newer_elsewhere), (REPLY_IN_1, 1)]);
+        let world = world_with_threads(&[(MENTION_IN_1, own), (MENTION_IN_2, newer_elsewhere), (REPLY_IN_1, 1)]);
         let mentions = crate::bus::count(&world, |key| matches!(key, Key::Mention(_)));
         assert_eq!(mentions, left + newer_elsewhere, "{own} {newer_elsewhere}");
     }

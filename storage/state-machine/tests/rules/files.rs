@@ -5,9 +5,9 @@ use std::ops::Range;
 use quorate_state_machine::apply::{Response, Swept};
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::contents::{self, Content, Digest};
-use quorate_state_machine::files::{File, LinkKey, UNNAMED_KEPT_MS};
+use quorate_state_machine::files::{File, LinkKey, UNREFERENCED_TTL_MS};
 use quorate_state_machine::{
-    AddFile, Caller, Code, Command, CreateRoom, DeleteRoom, EntryMeta, Envelope, FileId, GetFile, NewLife, NewMessage,
+    AddFile, Caller, Code, Command, CreateRoom, DeleteRoom, EntryMeta, Envelope, FileId, GetFile, NewEpoch, NewMessage,
     RaiseVersion, Revision, RoomKind, SendMessages, SpaceId, SweepFiles, VERSION_MAX,
 };
 
@@ -47,10 +47,10 @@ pub(crate) fn get(number: u128) -> GetFile {
 }
 
 /// Returns the stored contents. Reads them one at a time, like a node that resumes from a cursor.
-pub(crate) fn kept(world: &World) -> Vec<String> {
+pub(crate) fn stored_contents(world: &World) -> Vec<String> {
     let (mut all, mut after) = (Vec::new(), Revision(0));
     while let Some((since, content)) = contents::after(&world.memory, SpaceId::MAIN, after, 1).unwrap().pop() {
-        assert!(contents::is_kept(&world.memory, SpaceId::MAIN, content.digest).unwrap());
+        assert!(contents::is_referenced(&world.memory, SpaceId::MAIN, content.digest).unwrap());
         all.push(String::from_utf8_lossy(&content.digest.0).trim().to_owned());
         after = since;
     }
@@ -99,12 +99,12 @@ fn furnished(rooms: u32, files: u128) -> World {
 fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
     let mut world = furnished(1, 600);
     run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
-    for at_ms in [0, UNNAMED_KEPT_MS] {
-        let mut life = NewLife::at(1_800_000_000_000_000);
+    for at_ms in [0, UNREFERENCED_TTL_MS] {
+        let mut life = NewEpoch::at(1_800_000_000_000_000);
         while let Some(changes) = life.next(&world.memory).unwrap() {
             world.memory.write(changes);
         }
-        assert_eq!(kept(&world).len(), 600);
+        assert_eq!(stored_contents(&world).len(), 600);
         for more in [true, true, false] {
             assert_eq!(
                 run(&mut world, at_ms, &root(SweepFiles.into())),

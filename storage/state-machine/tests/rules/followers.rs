@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use quorate_state_machine::changes::{ChangeKind, Follower, ListChanges, Start, Wanted};
+use quorate_state_machine::changes::{ChangeKind, ChangeSelector, GetFollowerTopics, ListChanges, Start};
 use quorate_state_machine::consumers::Queue;
 use quorate_state_machine::{Caller, EntryMeta, Outcome, Topic};
 
 use crate::recorded;
 use crate::scripts::envelope;
-use crate::world::{World, say};
+use crate::world::{World, send_text};
 
 fn run(world: &mut World, line: &str) -> Outcome {
     let outcome = world.apply(EntryMeta::default(), &envelope(line));
@@ -18,7 +18,7 @@ fn run(world: &mut World, line: &str) -> Outcome {
 }
 
 fn watched(world: &World, group: &str) -> Vec<Topic> {
-    let follower = Follower::Queue(Queue::group(group));
+    let follower = GetFollowerTopics::Queue(Queue::group(group));
     world.query(Caller::Root, follower).answer.unwrap()
 }
 
@@ -34,7 +34,7 @@ fn every_change_of_the_feed_wakes_its_topics() {
         let mut world = World::default();
         run(&mut world, "raise-version 4");
         let list = |world: &World, from| {
-            let (wanted, limit) = (Wanted::default(), 1000);
+            let (wanted, limit) = (ChangeSelector::default(), 1000);
             world
                 .query(Caller::Root, ListChanges { from, wanted, limit })
                 .answer
@@ -110,7 +110,7 @@ fn unwanted_changes_wake_groups_rarely_and_one_at_a_time() {
     }
     let mut woken = Vec::new();
     for _ in 0..4096 {
-        let outcome = world.apply(EntryMeta::default(), &say("busy", "x"));
+        let outcome = world.apply(EntryMeta::default(), &send_text("busy", "x"));
         let now: Vec<usize> = (0..groups.len()).filter(|n| wakes(&outcome, &groups[*n])).collect();
         assert!(now.len() <= 1);
         woken.extend(now);

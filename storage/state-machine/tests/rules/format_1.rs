@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use quorate_state_machine::codec::Kind;
 use quorate_state_machine::{Envelope, MemoryView, Outcome, PackedEntry};
 
-use crate::scripts::{assert_same, differs, run, unhex};
+use crate::scripts::{assert_same, diff_against_file, run, unhex};
 use crate::show;
 use crate::world::World;
 
@@ -26,7 +26,7 @@ fn stored() -> World {
         (unhex(key), unhex(value))
     };
     let rows: MemoryView = text("rows.txt").lines().map(pair).collect();
-    World::of(rows.restore())
+    World::from_memory(rows.restore())
 }
 
 /// Returns the log entries that hold commands, each with its log id.
@@ -51,7 +51,7 @@ fn answers(world: World) -> String {
 
 #[test]
 fn rows_answer_as_they_did() {
-    assert_same(&differs(&file("answers.txt"), &answers(stored())));
+    assert_same(&diff_against_file(&file("answers.txt"), &answers(stored())));
 }
 
 #[test]
@@ -67,7 +67,8 @@ fn commands_do_what_they_did() {
             }
         }
     }
-    let differences = differs(&file("applied.txt"), &told) + &differs(&file("answers.txt"), &answers(world));
+    let differences =
+        diff_against_file(&file("applied.txt"), &told) + &diff_against_file(&file("answers.txt"), &answers(world));
     assert_same(&differences);
 }
 
@@ -91,7 +92,7 @@ fn old_idempotency_keys_are_replayed() {
             .unwrap();
         }
     }
-    assert_same(&differs(&file("keys.txt"), &told));
+    assert_same(&diff_against_file(&file("keys.txt"), &told));
 }
 
 /// Decodes the outcomes that a leader of the old build would send to a follower of this build.
@@ -102,5 +103,5 @@ fn outcomes_decode_as_recorded() {
         let outcome = Outcome::decode(&unhex(line)).unwrap();
         writeln!(told, "{line}\n  {}", show::outcome(&outcome, false).join("; ")).unwrap();
     }
-    assert_same(&differs(&file("outcomes.txt"), &told));
+    assert_same(&diff_against_file(&file("outcomes.txt"), &told));
 }

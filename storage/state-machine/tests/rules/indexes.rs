@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use quorate_state_machine::changes::{ChangeKind, Item, ListChanges, Start, Wanted};
+use quorate_state_machine::changes::{ChangeKind, ChangeSelector, Item, ListChanges, Start};
 use quorate_state_machine::consumers::Taken;
 use quorate_state_machine::keys::{Key, at};
 use quorate_state_machine::{Caller, EntryMeta, GetSummary};
 
-use crate::bus::{count, run, stands};
-use crate::costs::threads;
+use crate::bus::{count, run, store_status};
+use crate::costs::world_with_threads;
 use crate::scripts::envelope;
 use crate::world::World;
 
@@ -20,7 +20,7 @@ fn feed(world: &World, events: Option<BTreeSet<ChangeKind>>) -> Vec<Item> {
     let (mut from, mut all) = (Start::Oldest, Vec::new());
     loop {
         let (room, events, limit) = (None, events.clone(), 7);
-        let wanted = Wanted { room, events };
+        let wanted = ChangeSelector { room, events };
         let page = world
             .query(Caller::Root, ListChanges { from, wanted, limit })
             .answer
@@ -35,7 +35,7 @@ fn feed(world: &World, events: Option<BTreeSet<ChangeKind>>) -> Vec<Item> {
 
 #[test]
 fn a_reader_of_some_kinds_misses_nothing() {
-    let mut world = threads(&[("bus-group g kinds=pin,record", 1)]);
+    let mut world = world_with_threads(&[("bus-group g kinds=pin,record", 1)]);
     let send = envelope("send r x");
     // Each round has an odd number of revisions, so the wanted changes fall on every offset within an index block.
     for round in 0..140 {
@@ -100,7 +100,7 @@ fn mentions_in_threads_count_the_same_whenever_the_version_is_raised() {
     ];
     let mut revisions = BTreeSet::new();
     for raised_before in 0..=lines.len() {
-        let mut world = threads(&[]);
+        let mut world = world_with_threads(&[]);
         for (number, (line, mentions)) in lines.into_iter().enumerate() {
             if number == raised_before {
                 run(&mut world, 0, RAISE).response.unwrap();
@@ -115,7 +115,7 @@ fn mentions_in_threads_count_the_same_whenever_the_version_is_raised() {
             );
         }
         assert_eq!(count(&world, |key| matches!(key, Key::ThreadMention(_))), 0);
-        revisions.insert(stands(&world).revision);
+        revisions.insert(store_status(&world).revision);
     }
     assert_eq!(revisions.len(), 1);
 }
@@ -127,7 +127,7 @@ fn a_mention_in_a_thread_is_deleted_with_its_member_message_or_room() {
         &["@ida send r x", "@ida update-room r keep=1", "trim-room 1"],
         &["@ida delete-room r"],
     ] {
-        let mut world = threads(&[(RAISE, 1), ("@ida send r a thread=1 mentions=max", 1)]);
+        let mut world = world_with_threads(&[(RAISE, 1), ("@ida send r a thread=1 mentions=max", 1)]);
         let rows = |world: &World| count(world, |key| matches!(key, Key::ThreadMention(_)));
         assert_eq!(rows(&world), 1);
         for line in lines {

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use quorate_state_machine::apply::{Deleted, LockHeld, Response, Swept};
 use quorate_state_machine::keys::{Expiring, Key, at};
-use quorate_state_machine::limits::{LOCK_WAITERS_MAX, LOCK_WAITERS_SHOWN_MAX, TICK_SWEPT_MAX};
-use quorate_state_machine::query::standing;
+use quorate_state_machine::limits::{LOCK_WAITERS_LISTED_MAX, LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
+use quorate_state_machine::query::progress;
 use quorate_state_machine::{
-    AbandonLock, AcquireLock, Caller, Code, Command, DropWaiters, EntryMeta, Envelope, FencingToken, Home, ListLocks,
-    Lock, LockId, RaiseVersion, ReleaseLock, RenewLock, Revision, RunId, SpaceId, Tick, VERSION_MAX, WaiterId,
+    AbandonLock, AcquireLock, Caller, Code, Command, DropWaiters, EntryMeta, Envelope, FencingToken, ListLocks, Lock,
+    LockId, RaiseVersion, ReleaseLock, RenewLock, Revision, RunId, SpaceId, Tick, VERSION_MAX, WaiterId, WaiterNode,
 };
 
 use crate::random::history;
@@ -71,7 +71,7 @@ fn acquire(lock: String, wait_ms: u64) -> Envelope {
         wait_ms,
         data: None,
         waiter: WaiterId(0),
-        home: Home { node: 1, run: RunId(1) },
+        home: WaiterNode { node: 1, run: RunId(1) },
     }))
 }
 
@@ -87,7 +87,10 @@ fn a_sweep_is_bounded_and_goes_on() {
     }
     world.apply(at(0), &acquire("kept".to_owned(), 0)).response.unwrap();
     for _ in 0..many {
-        world.apply(at(500), &acquire("kept".to_owned(), 1500)).response.unwrap();
+        world
+            .apply(at(500), &acquire("kept".to_owned(), 1500))
+            .response
+            .unwrap();
     }
     let held = |world: &World| locks(world).iter().filter(|lock| lock.holder.is_some()).count();
     let swept = |more| Ok(Response::Swept(Swept { more }));
@@ -121,7 +124,7 @@ fn a_queue_is_bounded() {
     let lock = locks(&world).remove(0);
     assert_eq!(
         (lock.waiters, lock.queue.len()),
-        (LOCK_WAITERS_MAX, LOCK_WAITERS_SHOWN_MAX)
+        (LOCK_WAITERS_MAX, LOCK_WAITERS_LISTED_MAX)
     );
 }
 
@@ -148,7 +151,7 @@ proptest! {
                 }
             }
             let view = world.memory.snapshot();
-            let next_ms = standing(&view, SpaceId::MAIN).unwrap().next_expiry_ms;
+            let next_ms = progress(&view, SpaceId::MAIN).unwrap().next_expiry_ms;
             match (next_ms, rows.first_timer_ms) {
                 (Some(next), Some(first)) => prop_assert!(next <= first, "{} {}", next, first),
                 (None, first) => prop_assert_eq!(first, None),
@@ -167,7 +170,7 @@ proptest! {
         let mut last: BTreeMap<String, FencingToken> = BTreeMap::new();
         for (meta, command) in entries.iter().flat_map(|(meta, commands)| commands.iter().map(move |c| (meta, c))) {
             // The clock that this command sees. Earlier commands that changed nothing did not advance the stored clock.
-            let clock_ms = standing(&world.memory.snapshot(), SpaceId::MAIN).unwrap().elapsed_ms.max(meta.elapsed_ms);
+            let clock_ms = progress(&world.memory.snapshot(), SpaceId::MAIN).unwrap().elapsed_ms.max(meta.elapsed_ms);
             let waiting_before: BTreeMap<String, Vec<String>> = locks(&world)
                 .into_iter()
                 .map(|lock| (lock.lock, lock.queue.into_iter().map(|waiter| waiter.owner).collect()))

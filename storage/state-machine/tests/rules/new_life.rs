@@ -3,13 +3,13 @@
 use quorate_state_machine::apply::Response;
 use quorate_state_machine::keys::Key;
 use quorate_state_machine::{
-    AcquireLock, AllowPassword, Caller, Code, Command, CreateRoom, CreateSession, CreateUser, EntryMeta, Envelope,
-    Epoch, FencingToken, GetChanges, GetPosition, GetUser, Home, Idempotency, MaySetPassword, NewLife, Page, Position,
+    AcquireLock, AllowPassword, Caller, CheckPasswordToken, Code, Command, CreateRoom, CreateSession, CreateUser,
+    EntryMeta, Envelope, Epoch, FencingToken, GetChanges, GetPosition, GetUser, Idempotency, NewEpoch, Page, Position,
     RaiseVersion, Revision, RoomCursor, RoomId, RoomKind, RunId, SpaceId, Tick, TokenHash, UserId, VERSION_MAX,
-    WaiterId,
+    WaiterId, WaiterNode,
 };
 
-use crate::world::{PASSWORD_HASH, World, create_user, root, say};
+use crate::world::{PASSWORD_HASH, World, create_user, root, send_text};
 
 /// The start of the new epoch in microseconds of Unix time. It is in 2027.
 const BEGINS_US: u64 = 1_800_000_000_123_456;
@@ -34,7 +34,7 @@ fn acquire(lock: &str, user: &str, wait_ms: u64) -> Envelope {
         wait_ms,
         data: None,
         waiter: WaiterId(1),
-        home: Home { node: 1, run: RunId(1) },
+        home: WaiterNode { node: 1, run: RunId(1) },
     });
     Envelope {
         caller: Caller::User(user.to_owned()),
@@ -71,7 +71,7 @@ fn furnished() -> World {
             members: vec!["ann".to_owned()],
             attributes: None,
         })),
-        keyed("once", say("tea", "hello")),
+        keyed("once", send_text("tea", "hello")),
         root(Command::CreateSession(CreateSession {
             user: "ann".to_owned(),
             password_hash: PASSWORD_HASH.to_owned(),
@@ -94,29 +94,29 @@ fn furnished() -> World {
     world
 }
 
-pub(crate) fn begin_anew(world: &World, begins_us: u64) -> World {
+pub(crate) fn begin_new_epoch(world: &World, begins_us: u64) -> World {
     let mut memory = world.memory.clone();
-    let mut life = NewLife::at(begins_us);
+    let mut life = NewEpoch::at(begins_us);
     while let Some(changes) = life.next(&memory.snapshot()).unwrap() {
         memory.write(changes);
     }
-    World::of(memory)
+    World::from_memory(memory)
 }
 
 #[test]
 fn messages_are_kept_and_numbers_continue_from_the_start_time() {
     let old = furnished();
     let before = old.query(Caller::Root, GetPosition);
-    let mut world = begin_anew(&old, BEGINS_US);
+    let mut world = begin_new_epoch(&old, BEGINS_US);
     let now = world.query(Caller::Root, GetPosition);
     assert_eq!((now.epoch, now.revision), (Epoch(1_800_000_000), Revision(BEGINS_US)));
 
     let (messages, _) = world.page(Caller::Root, "tea", Page::Newest, 10).answer.unwrap();
     assert_eq!(messages[0].text.as_deref(), Some("hello"));
     // The idempotency key survives, so this retry adds no message.
-    let again = keyed("once", say("tea", "hello"));
+    let again = keyed("once", send_text("tea", "hello"));
     apply(&mut world, &again).unwrap();
-    apply(&mut world, &say("tea", "and on")).unwrap();
+    apply(&mut world, &send_text("tea", "and on")).unwrap();
     let (messages, _) = world.page(Caller::Root, "tea", Page::Newest, 10).answer.unwrap();
     assert_eq!(messages.len(), 2);
     assert_eq!((messages[1].seq.0, messages[1].rev), (2, Revision(BEGINS_US + 1)));
@@ -142,11 +142,11 @@ fn messages_are_kept_and_numbers_continue_from_the_start_time() {
 fn sessions_and_locks_end_and_tokens_grow() {
     let mut old = furnished();
     let held = token(apply(&mut old, &acquire("another", "bob", 0)));
-    let mut world = begin_anew(&old, BEGINS_US);
+    let mut world = begin_new_epoch(&old, BEGINS_US);
 
     let asked = world.query(Caller::Session(SESSION), GetPosition).answer;
     assert_eq!(asked.unwrap_err().code, Code::Unauthenticated);
-    let may = MaySetPassword {
+    let may = CheckPasswordToken {
         user: "bob".to_owned(),
         token: PASSWORD_TOKEN,
     };
@@ -176,10 +176,13 @@ fn sessions_and_locks_end_and_tokens_grow() {
 #[test]
 fn the_same_time_gives_the_same_bytes_and_a_later_one_other_numbers() {
     let old = furnished();
-    assert_eq!(begin_anew(&old, BEGINS_US).hash(), begin_anew(&old, BEGINS_US).hash());
+    assert_eq!(
+        begin_new_epoch(&old, BEGINS_US).hash(),
+        begin_new_epoch(&old, BEGINS_US).hash()
+    );
     // Restoring the same backup again later must not reuse the ids and revisions of the first restore.
     let numbers = |begins_us| {
-        let mut world = begin_anew(&old, begins_us);
+        let mut world = begin_new_epoch(&old, begins_us);
         let room = CreateRoom {
             room: "new".to_owned(),
             kind: RoomKind::Public,
@@ -199,8 +202,8 @@ fn the_same_time_gives_the_same_bytes_and_a_later_one_other_numbers() {
 /// A machine whose clock battery is empty reports a time in 1970.
 #[test]
 fn numbers_still_increase_with_a_wrong_clock() {
-    let first = begin_anew(&furnished(), BEGINS_US);
-    let again = begin_anew(&first, 17);
+    let first = begin_new_epoch(&furnished(), BEGINS_US);
+    let again = begin_new_epoch(&first, 17);
     let now = again.query(Caller::Root, GetPosition);
     assert_eq!(
         (now.epoch, now.revision),
@@ -210,7 +213,7 @@ fn numbers_still_increase_with_a_wrong_clock() {
 
 #[test]
 fn an_empty_store_can_begin_a_new_epoch() {
-    let mut world = begin_anew(&World::default(), BEGINS_US);
+    let mut world = begin_new_epoch(&World::default(), BEGINS_US);
     let user = root(Command::CreateUser(CreateUser {
         user: "ann".to_owned(),
         display_name: None,

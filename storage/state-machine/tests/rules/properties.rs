@@ -8,14 +8,14 @@ use quorate_state_machine::apply::{Response, Sent, SentBatch};
 use quorate_state_machine::keys::{self, Key};
 use quorate_state_machine::version::VERSION_MAX;
 use quorate_state_machine::{
-    Caller, Code, Command, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch, Event, EventBody, GetChanges,
-    GetPosition, GetRoom, GetSummaries, ListMembers, ListMemberships, ListRevisions, ListRooms, ListUsers, Listed,
-    Memberships, MemoryView, Mentions, Message, News, NewsBody, Outcome, Own, PackedEntry, Page, Position,
-    RaiseVersion, Rejection, Revision, Room, RoomChange, RoomChangeBody, RoomChanges, RoomCursor, RoomId, SendMessages,
-    Seq, SpaceId, Summary, Tick, TrimJournal, Unread, UpdateUser, UserId, journal,
+    Caller, Code, Command, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch, Event, EventBody, FeedEvent,
+    FeedEventBody, GetChanges, GetPosition, GetRoom, GetSummaries, ListMembers, ListMemberships, ListPage,
+    ListRevisions, ListRooms, ListUsers, Memberships, MemoryView, Mentions, Message, Outcome, PackedEntry, Page,
+    Position, PrivateEvent, RaiseVersion, Rejection, Revision, Room, RoomChange, RoomChangeBody, RoomChanges,
+    RoomCursor, RoomId, SendMessages, Seq, SpaceId, Summary, Tick, TrimJournal, Unread, UpdateUser, UserId, journal,
 };
 
-use crate::random::{Entry, envelope, history, talk};
+use crate::random::{Entry, envelope, history, message_history};
 use crate::world::{World, root};
 
 const ROOMS: [&str; 3] = ["x", "y", "z"];
@@ -111,11 +111,11 @@ impl Follower {
     }
 
     fn catch_up(&mut self, world: &World, caller: Caller) {
-        let page = world.news(caller.clone(), self.position).answer.unwrap();
+        let page = world.user_feed(caller.clone(), self.position).answer.unwrap();
         assert!(!page.more);
         // Resuming after any event must return exactly the remaining events.
         for (n, news) in page.news.iter().enumerate() {
-            let rest = world.news(caller.clone(), news.position).answer.unwrap();
+            let rest = world.user_feed(caller.clone(), news.position).answer.unwrap();
             assert_eq!((&rest.news[..], rest.next), (&page.news[n + 1..], page.next));
         }
         for news in page.news {
@@ -124,15 +124,15 @@ impl Follower {
         self.position = page.next;
     }
 
-    fn receive(&mut self, body: NewsBody) {
+    fn receive(&mut self, body: FeedEventBody) {
         match body {
-            NewsBody::Joined { summary, .. } => {
+            FeedEventBody::Joined { summary, .. } => {
                 self.rooms.insert(summary.room.room.clone(), Followed::of(&summary));
             }
-            NewsBody::Own(Own::Left { room }) => {
+            FeedEventBody::Own(PrivateEvent::Left { room }) => {
                 self.rooms.remove(&room);
             }
-            NewsBody::Room { room, change } => {
+            FeedEventBody::Room { room, change } => {
                 let (RoomChangeBody::Message(message)
                 | RoomChangeBody::Edited(message)
                 | RoomChangeBody::Redacted(message)) = &change
@@ -156,12 +156,15 @@ impl Follower {
                     followed.received.insert(message.seq, message.text.clone());
                 }
             }
-            NewsBody::Unread { room, unread } => {
+            FeedEventBody::Unread { room, unread } => {
                 if let Some(followed) = self.rooms.get_mut(&room) {
                     followed.unread = unread;
                 }
             }
-            NewsBody::Receipt { .. } | NewsBody::Profile(_) | NewsBody::AllProfiles | NewsBody::Own(_) => {}
+            FeedEventBody::Receipt { .. }
+            | FeedEventBody::Profile(_)
+            | FeedEventBody::AllProfiles
+            | FeedEventBody::Own(_) => {}
         }
     }
 }
@@ -186,19 +189,23 @@ fn unread_of(world: &World, caller: &Caller, renamed: bool) -> BTreeMap<String, 
 }
 
 /// Groups feed events by room, keeping their order. Private events are listed under the empty name.
-pub(crate) fn by_room(news: &[News]) -> BTreeMap<String, Vec<String>> {
+pub(crate) fn by_room(news: &[FeedEvent]) -> BTreeMap<String, Vec<String>> {
     let mut received: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for news in news {
         let room = match &news.body {
-            NewsBody::Room { room, .. } => room.as_str(),
-            NewsBody::Joined { summary, .. } => summary.room.room.as_str(),
+            FeedEventBody::Room { room, .. } => room.as_str(),
+            FeedEventBody::Joined { summary, .. } => summary.room.room.as_str(),
             // Skip these kinds, because a reader that is behind gets only the latest of them.
-            NewsBody::Receipt { .. } | NewsBody::Unread { .. } | NewsBody::Profile(_) | NewsBody::AllProfiles => {
+            FeedEventBody::Receipt { .. }
+            | FeedEventBody::Unread { .. }
+            | FeedEventBody::Profile(_)
+            | FeedEventBody::AllProfiles => {
                 continue;
             }
-            NewsBody::Own(_) => "",
+            FeedEventBody::Own(_) => "",
         };
-        received.entry(room.to_owned())
+        received
+            .entry(room.to_owned())
             .or_default()
             .push(format!("{:?}", news.body));
     }
@@ -267,7 +274,7 @@ fn changes(world: &World, name: &str, cursor: RoomCursor, limit: u32) -> (Vec<Ro
 }
 
 /// Returns the names in a list, which must fit on one page.
-fn all<T>(listed: Result<Listed<T>, Rejection>, name: impl Fn(T) -> String) -> Vec<String> {
+fn all<T>(listed: Result<ListPage<T>, Rejection>, name: impl Fn(T) -> String) -> Vec<String> {
     let listed = listed.unwrap();
     assert_eq!(listed.next, None);
     listed.items.into_iter().map(name).collect()
@@ -324,7 +331,7 @@ proptest! {
     }
 
     #[test]
-    fn the_journal_names_every_revision(entries in prop_oneof![history(), talk()], after in any::<prop::sample::Index>()) {
+    fn the_journal_names_every_revision(entries in prop_oneof![history(), message_history()], after in any::<prop::sample::Index>()) {
         let mut world = World::default();
         run(&mut world, &entries);
         let revisions: Vec<u64> = journal_of(&world).iter().map(|change| change.rev.0).collect();
@@ -353,7 +360,7 @@ proptest! {
     }
 
     #[test]
-    fn a_snapshot_plus_the_remaining_entries_equals_a_full_replay(entries in prop_oneof![history(), talk()], cut in any::<prop::sample::Index>()) {
+    fn a_snapshot_plus_the_remaining_entries_equals_a_full_replay(entries in prop_oneof![history(), message_history()], cut in any::<prop::sample::Index>()) {
         let cut = cut.index(entries.len() + 1);
         let mut all = World::default();
         let outcomes = run(&mut all, &entries);
@@ -362,7 +369,7 @@ proptest! {
         // A snapshot is transferred as key-value pairs.
         let view = first.memory.snapshot();
         let pairs: Vec<_> = view.iter().map(|(key, value)| (key.to_vec(), value.to_vec())).collect();
-        let mut rest = World::of(pairs.into_iter().collect::<MemoryView>().restore());
+        let mut rest = World::from_memory(pairs.into_iter().collect::<MemoryView>().restore());
         let after = run(&mut rest, &entries[cut..]);
         prop_assert_eq!(rest.hash(), all.hash());
         prop_assert_eq!(rest.memory, all.memory);
@@ -370,7 +377,7 @@ proptest! {
     }
 
     #[test]
-    fn a_duplicate_changes_nothing(entries in prop_oneof![history(), talk()]) {
+    fn a_duplicate_changes_nothing(entries in prop_oneof![history(), message_history()]) {
         let mut world = World::default();
         let not_remembered =
             [Code::BadRequest, Code::TooLarge, Code::Unauthenticated, Code::IdempotencyMismatch, Code::RateLimited];
@@ -396,7 +403,7 @@ proptest! {
     }
 
     #[test]
-    fn revisions_count_changes_and_seqs_are_dense(entries in prop_oneof![history(), talk()]) {
+    fn revisions_count_changes_and_seqs_are_dense(entries in prop_oneof![history(), message_history()]) {
         let mut world = World::default();
         let mut revision = Revision(0);
         for (meta, command) in entries.iter().flat_map(|(meta, commands)| commands.iter().map(move |c| (meta, c))) {
@@ -466,7 +473,7 @@ proptest! {
     }
 
     #[test]
-    fn a_stream_can_be_cut_anywhere(entries in prop_oneof![history(), talk()], limit in 1..4u32) {
+    fn a_stream_can_be_cut_anywhere(entries in prop_oneof![history(), message_history()], limit in 1..4u32) {
         let mut world = World::default();
         // Each room has a reader that polls after every entry, and starts over if the room has been recreated.
         let mut readers: Vec<Option<(u64, Vec<RoomChange>, Position)>> = vec![None; ROOMS.len()];
@@ -534,7 +541,7 @@ proptest! {
 
     /// A client that loads an overview and then follows the feed ends up with the same data that queries return.
     #[test]
-    fn an_overview_plus_the_feed_matches_the_state(entries in prop_oneof![history(), talk()], poll_every in 1..5usize) {
+    fn an_overview_plus_the_feed_matches_the_state(entries in prop_oneof![history(), message_history()], poll_every in 1..5usize) {
         let mut world = World::default();
         let mut readers: BTreeMap<&str, Follower> = BTreeMap::new();
         let last = entries.len() - 1;
@@ -564,8 +571,8 @@ proptest! {
         for (name, reader) in readers {
             let caller = Caller::User(name.to_owned());
             // A reader that catches up late gets the same events from the journal as from the rooms.
-            let late = world.news(caller.clone(), reader.begun).answer.unwrap();
-            let later = world.news_of_rooms(caller.clone(), reader.begun).answer.unwrap();
+            let late = world.user_feed(caller.clone(), reader.begun).answer.unwrap();
+            let later = world.user_feed_by_rooms(caller.clone(), reader.begun).answer.unwrap();
             prop_assert_eq!((late.next, late.more), (later.next, later.more));
             prop_assert_eq!(by_room(&late.news), by_room(&later.news));
             let there = rooms_of(&world, caller.clone());
@@ -586,7 +593,7 @@ proptest! {
     }
 
     #[test]
-    fn earlier_texts_and_the_current_one_match_all_edits(entries in talk(), limit in 1..4u32) {
+    fn earlier_texts_and_the_current_one_match_all_edits(entries in message_history(), limit in 1..4u32) {
         let mut world = World::default();
         // Each message's texts with their revisions, by room and seq. `None` if the message is redacted.
         let mut said: BTreeMap<(RoomId, Seq), Option<Texts>> = BTreeMap::new();
@@ -677,7 +684,7 @@ fn revisions(world: &World, name: &str, seq: Seq, limit: u32) -> Texts {
             limit,
         };
         let revisions = world.query(Caller::Root, revisions).answer;
-        let Listed { items, next } = revisions.expect("the message is there");
+        let ListPage { items, next } = revisions.expect("the message is there");
         assert!(items.len() <= limit as usize);
         all.extend(items.into_iter().map(|revision| (revision.rev, revision.text)));
         if next.is_none() {

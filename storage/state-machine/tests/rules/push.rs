@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use quorate_state_machine::push::{
-    ClaimDue, FindDue, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices, Mark, Notice,
-    Notify, PushKey, PutDevice, PutNotifications, QuietHours, Stretch, Target, WebPushKeys, Wishes, has_devices,
+    ClaimDue, DueRange, FindDue, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices,
+    Notification, NotifyLevel, PushCursor, PushKey, PushSettings, PutDevice, PutNotifications, QuietHours, Target,
+    WebPushKeys, has_devices,
 };
 use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId, UserId};
 
 use crate::line::Part;
-use crate::new_life::begin_anew;
+use crate::new_life::begin_new_epoch;
 use crate::scripts::{commands, word};
 use crate::show;
 use crate::world::{World, root};
@@ -31,16 +32,16 @@ pub(crate) fn command(verb: &str, part: &mut Part) -> Command {
         }),
         "push-level" => {
             let level = match word(part).as_str() {
-                "all" => Notify::All,
-                "mentions" => Notify::Mentions,
-                _ => Notify::Nothing,
+                "all" => NotifyLevel::All,
+                "mentions" => NotifyLevel::Mentions,
+                _ => NotifyLevel::Nothing,
             };
             let quiet_hours = part.take("zone").map(|time_zone| QuietHours {
                 from_minute: word(part).parse().unwrap(),
                 to_minute: word(part).parse().unwrap(),
                 time_zone,
             });
-            let wishes = Wishes { level, quiet_hours };
+            let wishes = PushSettings { level, quiet_hours };
             Command::PutNotifications(PutNotifications { wishes })
         }
         "push-keep-key" => Command::KeepPushKey(KeepPushKey {
@@ -48,7 +49,7 @@ pub(crate) fn command(verb: &str, part: &mut Part) -> Command {
         }),
         "push-claim" => {
             let [from, to, nonce] = [(); 3].map(|()| word(part).parse().unwrap());
-            let [from, to] = [from, to].map(|rev| Mark::after(Revision(rev)));
+            let [from, to] = [from, to].map(|rev| PushCursor::after(Revision(rev)));
             Command::ClaimDue(ClaimDue { from, to, nonce })
         }
         other => panic!("{other} is no verb"),
@@ -71,13 +72,13 @@ pub(crate) fn query(world: &World, caller: Caller, verb: &str) -> Option<Vec<Str
 }
 
 /// Returns the notifications that a leader would send now, and the command that claims them.
-pub(crate) fn round(world: &World) -> (Vec<String>, Option<Command>) {
-    let Some(Stretch { claimed, due, end }) = find(world) else {
+pub(crate) fn due_notifications(world: &World) -> (Vec<String>, Option<Command>) {
+    let Some(DueRange { claimed, due, end }) = find(world) else {
         return (vec!["no devices".to_owned()], None);
     };
     let notices = world.query(Caller::Root, GetNotices { due: &due }).answer.unwrap();
     assert_eq!(notices.len(), due.len());
-    let line = |it: &Notice| {
+    let line = |it: &Notification| {
         let urls: Vec<&String> = it.targets.iter().map(|target| &target.url).collect();
         format!("to {} {urls:?}: {:?} in {} {:?}", it.user, it.reason, it.room, it.text)
     };
@@ -85,12 +86,12 @@ pub(crate) fn round(world: &World) -> (Vec<String>, Option<Command>) {
     (lines.collect(), (claimed < end).then(|| claim(claimed, end)))
 }
 
-fn claim(from: Mark, to: Mark) -> Command {
+fn claim(from: PushCursor, to: PushCursor) -> Command {
     Command::ClaimDue(ClaimDue { from, to, nonce: 1 })
 }
 
-fn find(world: &World) -> Option<Stretch> {
-    let (after, through) = (Mark::after(Revision(0)), Revision(u64::MAX));
+fn find(world: &World) -> Option<DueRange> {
+    let (after, through) = (PushCursor::after(Revision(0)), Revision(u64::MAX));
     world.query(Caller::Root, FindDue { after, through }).answer.unwrap()
 }
 
@@ -133,13 +134,13 @@ fn a_flood_notifies_of_its_mentions_and_its_last_message() {
 
 #[test]
 fn a_restored_store_has_the_key_and_the_settings_but_no_devices() {
-    let world = begin_anew(&listening(1, "push-keep-key k\nsend tea a"), 1 << 50);
+    let world = begin_new_epoch(&listening(1, "push-keep-key k\nsend tea a"), 1 << 50);
     let user = || Caller::User("u0".to_owned());
     assert!(!has_devices(&world.memory, SpaceId::MAIN).unwrap());
     assert!(world.query(user(), ListDevices).answer.unwrap().is_empty());
     assert_eq!(
         world.query(user(), GetNotifications).answer.unwrap().0.level,
-        Notify::All
+        NotifyLevel::All
     );
     assert!(world.query(Caller::Root, GetPushKey).answer.unwrap().is_some());
 }

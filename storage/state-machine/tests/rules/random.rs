@@ -7,10 +7,10 @@ use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::{Idempotency, IfLock, Patch};
 use quorate_state_machine::{
     AbandonLock, AcquireLock, Caller, Command, Conditions, CreateRoom, CreateSession, CreateUser, DeleteRoom,
-    DeleteUser, DropWaiters, EditMessage, EndSession, EntryMeta, Envelope, FencingToken, Home, Mentions, NewMessage,
+    DeleteUser, DropWaiters, EditMessage, EndSession, EntryMeta, Envelope, FencingToken, Mentions, NewMessage,
     PutMember, PutReceipts, RaiseVersion, ReadThread, Receipt, RedactMessage, ReleaseLock, RemoveMember, RenewLock,
     Revision, Role, RoomKind, RunId, SendMessages, Seq, SpaceId, Tick, TokenHash, UpdateRoom, UpdateUser, VERSION_MAX,
-    WaiterId,
+    WaiterId, WaiterNode,
 };
 
 /// A log entry: its clocks and its commands.
@@ -134,7 +134,7 @@ fn lock_command() -> impl Strategy<Value = Command> {
     let token = || (0..60u64).prop_map(|revision| FencingToken::new(Revision(revision)));
     let waiter = || (0..4u128).prop_map(WaiterId);
     let wait = prop_oneof![2 => Just(0), 3 => 1..4000u64];
-    let home = (1..3u64, 1..3u128).prop_map(|(node, run)| Home { node, run: RunId(run) });
+    let home = (1..3u64, 1..3u128).prop_map(|(node, run)| WaiterNode { node, run: RunId(run) });
     prop_oneof![
         6 => (lock(), "[vw]", 0..3000u64, wait, waiter(), home).prop_map(|(lock, owner, ttl_ms, wait_ms, waiter, home)| {
             Command::AcquireLock(AcquireLock { lock, owner, ttl_ms, wait_ms, data: None, waiter, home })
@@ -256,7 +256,7 @@ pub(crate) fn history() -> impl Strategy<Value = Vec<Entry>> {
 }
 
 /// Generates a history that mostly sends, edits and redacts messages.
-pub(crate) fn talk() -> impl Strategy<Value = Vec<Entry>> {
+pub(crate) fn message_history() -> impl Strategy<Value = Vec<Entry>> {
     let send = (room(), vec(message(), 1..3)).prop_map(|(room, messages)| {
         Command::SendMessages(SendMessages {
             room,

@@ -7,26 +7,28 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use quorate_state_machine::apply::{LockWaiting, Response};
-use quorate_state_machine::audit::{self, About, By, Deed, End, Note, OF_THE_NODE, Origin, Person};
+use quorate_state_machine::audit::{
+    self, Actor, AuditAction, AuditDetail, AuditResult, INTERNAL_REQUEST_ID, Note, NoteActor, Origin,
+};
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::{Idempotency, IfLock, IfMatchAny, Patch};
 use quorate_state_machine::keys::Key;
 use quorate_state_machine::purges::{Sender, next_task};
-use quorate_state_machine::query::standing;
+use quorate_state_machine::query::progress;
 use quorate_state_machine::{
-    AbandonLock, AcquireLock, AdvanceRedactions, AllowPassword, BanUser, BlockUser, Caller, CloseReport, Code, Command,
-    Conditions, CreateRoom, CreateSession, CreateUser, DeleteRoom, DeleteUser, DropWaiters, EditMessage, EndOneSession,
-    EndSession, EntryMeta, Envelope, Epoch, FencingToken, FindRooms, FindUsers, GetChanges, GetData, GetLock,
-    GetMessage, GetPasswordHash, GetPosition, GetRoom, GetStatus, GetSummary, GetThread, GetUnread, GetUser, GetWait,
-    Home, Identity, Invite, Join, KeepAudit, KeepPlace, LinkIdentity, ListBans, ListBlocked, ListData, ListIdentities,
-    ListInvitations, ListInvited, ListLocks, ListMembers, ListPins, ListReactions, ListReceipts, ListRedactions,
-    ListReports, ListRevisions, ListRooms, ListSessions, ListThreads, ListUsers, LockId, MaySetPassword, Mentions,
+    AbandonLock, AcquireLock, AdvanceRedactions, AllowPassword, BanUser, BlockUser, Caller, CheckPasswordToken,
+    CloseReport, Code, Command, Conditions, CreateRoom, CreateSession, CreateUser, DeleteRoom, DeleteUser, DropWaiters,
+    EditMessage, EndOneSession, EndSession, EntryMeta, Envelope, Epoch, FencingToken, FindRooms, FindUsers, GetChanges,
+    GetData, GetLock, GetMessage, GetPasswordHash, GetPosition, GetRoom, GetStatus, GetSummary, GetThread, GetUnread,
+    GetUser, GetWait, Identity, Invite, Join, KeepAudit, KeepPlace, LinkIdentity, ListBans, ListBlocked, ListData,
+    ListIdentities, ListInvitations, ListInvited, ListLocks, ListMembers, ListPins, ListReactions, ListReceipts,
+    ListRedactions, ListReports, ListRevisions, ListRooms, ListSessions, ListThreads, ListUsers, LockId, Mentions,
     MuteRoom, NewBan, NewMessage, NewUser, NoteAudit, OpenDirect, OpenSession, Page, PinMessage, Position,
     ProlongSession, PutData, PutMember, PutReceipts, RaiseVersion, React, ReadThread, Receipt, RedactAllOf,
     RedactMessage, ReleaseLock, RemoveMember, RenewLock, ReportMessage, RetentionPatch, Revision, Role, RoomCursor,
     RoomId, RoomKind, RunId, SendMessages, Seq, SetPassword, ShareLock, SignInAs, SpaceId, Tick, TokenHash,
-    TrimJournal, TrimRoom, UnlinkIdentity, UpdateRoom, UpdateUser, UserId, UserRole, WaiterId, WhoAmI, journal,
-    retention,
+    TrimJournal, TrimRoom, UnlinkIdentity, UpdateRoom, UpdateUser, UserId, UserRole, WaiterId, WaiterNode, WhoAmI,
+    journal, retention,
 };
 
 use crate::files;
@@ -51,7 +53,7 @@ fn scripts() {
             "{}: the first line says why",
             file.display()
         );
-        differences.push_str(&differs(&file, &run(&expected, World::default())));
+        differences.push_str(&diff_against_file(&file, &run(&expected, World::default())));
     }
     assert_same(&differences);
 }
@@ -77,7 +79,7 @@ pub(crate) fn envelope(line: &str) -> Envelope {
 
 /// Returns the difference between the file and `found`, or an empty string if there is none. With `UPDATE_SCRIPTS` set,
 /// overwrites the file instead and returns an empty string.
-pub(crate) fn differs(file: &Path, found: &str) -> String {
+pub(crate) fn diff_against_file(file: &Path, found: &str) -> String {
     let expected = std::fs::read_to_string(file).unwrap_or_default();
     if found == expected {
         return String::new();
@@ -192,7 +194,7 @@ impl Runner {
         }
         if line.verb == "overdue" {
             let (now_ms, space) = (part.number("now").unwrap_or_default(), SpaceId::MAIN);
-            let found = retention::overdue(&self.world.memory, space, now_ms, None, 10).unwrap();
+            let found = retention::rooms_to_trim(&self.world.memory, space, now_ms, None, 10).unwrap();
             return vec![format!("{found:?}")];
         }
         if line.verb == "next-task" {
@@ -200,14 +202,14 @@ impl Runner {
             return vec![format!("{task:?}")];
         }
         if line.verb == "notify" {
-            let (lines, claim) = push::round(&self.world);
+            let (lines, claim) = push::due_notifications(&self.world);
             if let Some(claim) = claim {
                 self.command(&root(claim), false);
             }
             return lines;
         }
         if line.verb == "place" {
-            let place = journal::place(&self.world.memory, SpaceId::MAIN, &word(&mut part)).unwrap();
+            let place = journal::cursor(&self.world.memory, SpaceId::MAIN, &word(&mut part)).unwrap();
             return vec![place.map_or("none".to_owned(), |place| place.to_string())];
         }
         if line.verb == "wait-of" {
@@ -238,7 +240,7 @@ impl Runner {
             space: SpaceId::MAIN,
             caller,
             request_id: match by_node {
-                true => OF_THE_NODE.to_owned(),
+                true => INTERNAL_REQUEST_ID.to_owned(),
                 false => origin.to_string(),
             },
             idempotency,
@@ -403,7 +405,7 @@ impl Runner {
 
     fn standing(&self) -> String {
         let view = self.world.memory.snapshot();
-        let standing = standing(&view, SpaceId::MAIN).unwrap();
+        let standing = progress(&view, SpaceId::MAIN).unwrap();
         format!("revision={} version={}", standing.revision, standing.version)
     }
 
@@ -416,7 +418,7 @@ impl Runner {
         }
         if let Some(before_ms) = part.number("overdue") {
             let changes_max = part.number("max").unwrap_or(u64::MAX);
-            let overdue = journal::overdue(view, SpaceId::MAIN, before_ms, changes_max).unwrap();
+            let overdue = journal::trim_target(view, SpaceId::MAIN, before_ms, changes_max).unwrap();
             return vec![format!("{overdue:?}")];
         }
         let limit = part.number("limit").unwrap_or(50) as usize;
@@ -486,8 +488,8 @@ fn origin(part: &mut Part) -> Origin {
 fn note(part: &mut Part, origin: &Origin) -> NoteAudit {
     let known = part.number("known");
     let by = |name| match known {
-        None => By::Caller(Caller::User(name)),
-        Some(id) => By::Person(Person {
+        None => NoteActor::Caller(Caller::User(name)),
+        Some(id) => NoteActor::Person(Actor {
             id: UserId(id),
             name,
             role: UserRole::User,
@@ -496,9 +498,9 @@ fn note(part: &mut Part, origin: &Origin) -> NoteAudit {
     let note = Note {
         by: Some(word(part)).filter(|who| who != "-").map(by),
         origin: origin.clone(),
-        deed: Deed::SignIn,
-        about: vec![About::User(word(part))],
-        end: End::Refused(Code::Unauthenticated),
+        deed: AuditAction::SignIn,
+        about: vec![AuditDetail::User(word(part))],
+        end: AuditResult::Refused(Code::Unauthenticated),
         times: part.number("times").unwrap_or(1) as u32,
     };
     NoteAudit { notes: vec![note] }
@@ -822,7 +824,7 @@ fn acquire(part: &mut Part) -> AcquireLock {
         wait_ms: part.number("wait").unwrap_or(0),
         data: part.take("data"),
         waiter: WaiterId(u128::from(part.number("waiter").unwrap_or(0))),
-        home: Home {
+        home: WaiterNode {
             node: part.number("node").unwrap_or(1),
             run: RunId(u128::from(part.number("run").unwrap_or(1))),
         },
@@ -965,7 +967,7 @@ fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<V
         "news" => {
             let start = Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(0));
             let after = part.take("after").map_or(start, |position| position.parse().unwrap());
-            show::answer(&world.news(caller, after), show::news)
+            show::answer(&world.user_feed(caller, after), show::user_feed)
         }
         "summary" => {
             let answered = world.query(caller, GetSummary { room: word(part) });
@@ -1062,7 +1064,7 @@ fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<V
             let how = if answered.as_admin { " as an admin" } else { "" };
             show::answer(&answered, |found| vec![format!("{}{how}", show::file(&found.file))])
         }
-        "contents" => vec![format!("kept: {:?}", files::kept(world))],
+        "contents" => vec![format!("kept: {:?}", files::stored_contents(world))],
         "pins" => {
             let answered = world.query(caller, ListPins { room: word(part) });
             show::answer(&answered, |pins| pins.iter().map(show::pinned).collect())
@@ -1097,7 +1099,7 @@ fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<V
             })
         }
         "may-set-password" => {
-            let asked = MaySetPassword {
+            let asked = CheckPasswordToken {
                 user: word(part),
                 token: token_hash(&word(part)),
             };

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use quorate_state_machine::apply::{LockWaiting, Response};
 use quorate_state_machine::keys::Key;
-use quorate_state_machine::locks::{SHARERS_MAX, SHARERS_SHOWN_MAX};
+use quorate_state_machine::locks::{SHARERS_LISTED_MAX, SHARERS_MAX};
 use quorate_state_machine::{
     Caller, Code, EntryMeta, FencingToken, FullLock, GetFullLock, GetWait, LockHolder, LockMode, LockWait, Revision,
     Topic,
 };
 
-use crate::bus::{count, run, stands, sweep, world};
+use crate::bus::{count, run, store_status, sweep, world};
 use crate::scripts::envelope;
 use crate::show::token;
 use crate::world::{World, seeded};
@@ -126,7 +126,10 @@ fn check(steps: &[(u64, Step)]) -> usize {
         runs += usize::from(granted.len() > 1);
         for new in granted {
             assert!(tokens.last() < Some(&new.token), "tokens only grow");
-            assert!(token(new.token) <= outcome.revision.0, "a token is at most the revision");
+            assert!(
+                token(new.token) <= outcome.revision.0,
+                "a token is at most the revision"
+            );
             tokens.push(new.token);
             let asked = number(&new.owner);
             assert!(
@@ -142,7 +145,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
         }
 
         // If nothing is left to sweep, the first waiter may only be waiting because of a conflicting holder.
-        if stands(&world).next_expiry_ms > Some(now_ms) {
+        if store_status(&world).next_expiry_ms > Some(now_ms) {
             match after.modes.first() {
                 Some(LockMode::Shared) => assert!(after.lock.holder.is_some()),
                 Some(LockMode::Exclusive) => assert!(!holds.is_empty()),
@@ -189,7 +192,7 @@ fn sharers_are_bounded_and_the_next_one_waits() {
     let full = get_lock(&world);
     assert_eq!(
         (full.sharer_count, full.sharers.len()),
-        (SHARERS_MAX, SHARERS_SHOWN_MAX)
+        (SHARERS_MAX, SHARERS_LISTED_MAX)
     );
     assert_eq!(
         run(&mut world, 0, "share l b").response.unwrap_err().code,

@@ -9,9 +9,9 @@ use quorate_state_machine::apply::{
 use quorate_state_machine::audit::Record;
 use quorate_state_machine::files::{File, unpack};
 use quorate_state_machine::{
-    Answered, Event, EventBody, FencingToken, Listed, Lock, LockWait, Member, Message, MessageRevision, News, NewsBody,
-    NewsPage, Outcome, PageEnds, Pinned, Position, Reaction, Rejection, Revision, Role, Room, RoomChangeBody,
-    RoomChanges, RoomKind, Seq, Summary, Thread, Topic, Unread, User, reactions::Reactions,
+    Event, EventBody, FeedEvent, FeedEventBody, FeedPage, FencingToken, ListPage, Lock, LockWait, Member, Message,
+    MessageRevision, Outcome, PageBounds, Pinned, Position, QueryResult, Reaction, Rejection, Revision, Role, Room,
+    RoomChangeBody, RoomChanges, RoomKind, Seq, Summary, Thread, Topic, Unread, User, reactions::Reactions,
 };
 
 use crate::{bus, consumers};
@@ -91,14 +91,14 @@ pub(crate) fn response(response: &Response) -> String {
 }
 
 /// Formats a query's result with `lines`, or formats its refusal.
-pub(crate) fn answer<A>(answered: &Answered<A>, lines: impl FnOnce(&A) -> Vec<String>) -> Vec<String> {
+pub(crate) fn answer<A>(answered: &QueryResult<A>, lines: impl FnOnce(&A) -> Vec<String>) -> Vec<String> {
     match &answered.answer {
         Ok(answer) => lines(answer),
         Err(rejection) => vec![refused(rejection)],
     }
 }
 
-pub(crate) fn list<T, C: std::fmt::Display>(listed: &Listed<T, C>, item: impl Fn(&T) -> String) -> Vec<String> {
+pub(crate) fn list<T, C: std::fmt::Display>(listed: &ListPage<T, C>, item: impl Fn(&T) -> String) -> Vec<String> {
     let mut lines: Vec<String> = listed.items.iter().map(item).collect();
     match &listed.next {
         Some(next) => lines.push(format!("next {next}")),
@@ -107,7 +107,7 @@ pub(crate) fn list<T, C: std::fmt::Display>(listed: &Listed<T, C>, item: impl Fn
     lines
 }
 
-pub(crate) fn page((messages, ends): &(Vec<Message>, PageEnds)) -> Vec<String> {
+pub(crate) fn page((messages, ends): &(Vec<Message>, PageBounds)) -> Vec<String> {
     let before = if ends.more_before { "… " } else { "" };
     let after = if ends.more_after { " …" } else { "" };
     let mut lines: Vec<String> = messages.iter().map(message).collect();
@@ -131,24 +131,24 @@ pub(crate) fn changes(changes: &RoomChanges) -> Vec<String> {
     lines
 }
 
-pub(crate) fn news(page: &NewsPage) -> Vec<String> {
-    let said = |news: &News| match &news.body {
-        NewsBody::Room { room, change } => match change {
+pub(crate) fn user_feed(page: &FeedPage) -> Vec<String> {
+    let said = |news: &FeedEvent| match &news.body {
+        FeedEventBody::Room { room, change } => match change {
             RoomChangeBody::Message(message) => format!("{room} {}", self::message(message)),
             RoomChangeBody::Edited(message) => format!("{room} edited {}", self::message(message)),
             RoomChangeBody::Redacted(message) => format!("{room} redacted {}", self::message(message)),
             RoomChangeBody::Room(now) => self::room(now),
             RoomChangeBody::Event(event) => format!("{room} {}", self::event(event)),
         },
-        NewsBody::Joined { user, summary } => format!("{user} joined {}", self::summary(summary)),
-        NewsBody::Receipt { room, reading } => format!(
+        FeedEventBody::Joined { user, summary } => format!("{user} joined {}", self::summary(summary)),
+        FeedEventBody::Receipt { room, reading } => format!(
             "{room} {} delivered={} read={}",
             reading.user, reading.delivered, reading.read
         ),
-        NewsBody::Unread { room, unread } => format!("{room} {}", self::unread(unread)),
-        NewsBody::Profile(user) => self::user(user),
-        NewsBody::AllProfiles => "anybody".to_owned(),
-        NewsBody::Own(own) => format!("{own:?}"),
+        FeedEventBody::Unread { room, unread } => format!("{room} {}", self::unread(unread)),
+        FeedEventBody::Profile(user) => self::user(user),
+        FeedEventBody::AllProfiles => "anybody".to_owned(),
+        FeedEventBody::Own(own) => format!("{own:?}"),
     };
     let lines = page
         .news
@@ -359,9 +359,16 @@ pub(crate) fn message(message: &Message) -> String {
 fn event(event: &Event) -> String {
     let body = match &event.body {
         EventBody::Messages { first, last } => format!("messages {first}..{last}"),
-        EventBody::Member { user, role: Some(new_role) } => format!("{user} is {}", role(*new_role)),
+        EventBody::Member {
+            user,
+            role: Some(new_role),
+        } => format!("{user} is {}", role(*new_role)),
         EventBody::Member { user, role: None } => format!("{user} is gone"),
-        EventBody::Renamed { user, from, role: new_role } => format!("{from} is {user} now, {}", role(*new_role)),
+        EventBody::Renamed {
+            user,
+            from,
+            role: new_role,
+        } => format!("{from} is {user} now, {}", role(*new_role)),
         EventBody::Banned { user, banned } => format!("{user} is {}banned", if *banned { "" } else { "no longer " }),
         EventBody::Room => "room changed".to_owned(),
         EventBody::RoomDeleted => "room deleted".to_owned(),

@@ -3,9 +3,9 @@
 use proptest::strategy::Strategy;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_state_machine::{
-    Answered, Ask, Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, GetNews, GetNewsOfRooms, GetPage,
-    ListMemberships, Memory, Message, NewMessage, NewsPage, Outcome, Overlay, Page, PageEnds, Position, Query,
-    Revision, RoomId, RowCache, SendMessages, SpaceId, UserId, apply, journal, query, state_hash,
+    Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, FeedPage, GetFeed, GetFeedByRooms, GetPage,
+    ListMemberships, Memory, Message, NewMessage, Outcome, Overlay, Page, PageBounds, Position, Query, QueryResult,
+    Revision, RoomId, RowCache, SendMessages, SpaceId, TypedQuery, UserId, apply, journal, query, state_hash,
 };
 
 #[derive(Debug, Clone, Default)]
@@ -16,7 +16,7 @@ pub(crate) struct World {
 }
 
 impl World {
-    pub(crate) fn of(memory: Memory) -> Self {
+    pub(crate) fn from_memory(memory: Memory) -> Self {
         Self {
             memory,
             ..Self::default()
@@ -41,7 +41,7 @@ impl World {
         self.entry(meta, std::slice::from_ref(command)).swap_remove(0)
     }
 
-    pub(crate) fn query<Q: Ask>(&self, caller: Caller, question: Q) -> Answered<Q::Answer> {
+    pub(crate) fn query<Q: TypedQuery>(&self, caller: Caller, question: Q) -> QueryResult<Q::Answer> {
         let mut asked = Query {
             space: SpaceId::MAIN,
             caller,
@@ -57,7 +57,7 @@ impl World {
         room: &str,
         from: Page,
         limit: u32,
-    ) -> Answered<(Vec<Message>, PageEnds)> {
+    ) -> QueryResult<(Vec<Message>, PageBounds)> {
         let mut messages = Vec::new();
         let answered = self.query(
             caller,
@@ -68,7 +68,7 @@ impl World {
                 sink: &mut messages,
             },
         );
-        Answered {
+        QueryResult {
             epoch: answered.epoch,
             revision: answered.revision,
             answer: answered.answer.map(|ends| (messages, ends)),
@@ -77,9 +77,9 @@ impl World {
     }
 
     /// Reads the caller's feed after a position from the journal, as a node does.
-    pub(crate) fn news(&self, caller: Caller, after: Position) -> Answered<NewsPage> {
+    pub(crate) fn user_feed(&self, caller: Caller, after: Position) -> QueryResult<FeedPage> {
         let (through, user, rooms) = self.memberships(&caller);
-        let news = GetNews {
+        let news = GetFeed {
             user,
             after,
             through,
@@ -89,9 +89,9 @@ impl World {
     }
 
     /// Like `news`, but reads the rooms instead of the journal, as a node does for a client that is far behind.
-    pub(crate) fn news_of_rooms(&self, caller: Caller, after: Position) -> Answered<NewsPage> {
+    pub(crate) fn user_feed_by_rooms(&self, caller: Caller, after: Position) -> QueryResult<FeedPage> {
         let (through, user, rooms) = self.memberships(&caller);
-        let news = GetNewsOfRooms {
+        let news = GetFeedByRooms {
             user,
             after,
             through,
@@ -118,7 +118,7 @@ impl World {
 pub(crate) const PASSWORD_HASH: &str = "hash";
 
 /// Returns a command in which root sends one message as a batch.
-pub(crate) fn say(room: &str, text: &str) -> Envelope {
+pub(crate) fn send_text(room: &str, text: &str) -> Envelope {
     let message = NewMessage {
         text: text.to_owned(),
         ..NewMessage::default()

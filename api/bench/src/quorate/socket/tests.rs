@@ -6,7 +6,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_tungstenite::accept_hdr_async;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
 
-use super::super::http::{Protocol, Wiring};
+use super::super::http::{HttpOptions, Protocol};
 use super::*;
 
 type Accepted = WebSocketStream<TcpStream>;
@@ -40,7 +40,7 @@ fn subprotocol(request: &Request, mut response: Response) -> Result<Response, Er
 }
 
 fn sockets(url: &str, count: usize) -> Sockets {
-    let wiring = Wiring {
+    let wiring = HttpOptions {
         nodes: vec![url.to_owned()],
         token: Some("secret".into()),
         user: None,
@@ -48,12 +48,12 @@ fn sockets(url: &str, count: usize) -> Sockets {
         connections: 1,
     };
     let client = Client::new(&[url], Options::default()).unwrap();
-    Sockets::new(&Http::new(&wiring).unwrap(), &Stage::empty(&client, "test"), count)
+    Sockets::new(&Http::new(&wiring).unwrap(), &Fixture::empty(&client, "test"), count)
 }
 
 async fn ask(sockets: &Sockets, client: usize, id: u64) -> Result<Value, Fault> {
     let frame = json!({"type": "send", "id": id.to_string(), "room": "r", "text": "t"});
-    let answer = sockets.ask(client, id, frame.to_string().into()).await?;
+    let answer = sockets.request(client, id, frame.to_string().into()).await?;
     Ok(serde_json::from_slice(&answer).unwrap())
 }
 
@@ -68,7 +68,7 @@ async fn next(stream: &mut Accepted) -> Option<Value> {
 }
 
 #[tokio::test]
-async fn answers_find_those_who_asked_in_whatever_order_they_come() {
+async fn responses_are_matched_to_requests_in_any_order() {
     let url = node(|_, mut stream| async move {
         let mut asked = Vec::new();
         while asked.len() < 3 {
@@ -98,7 +98,7 @@ async fn answers_find_those_who_asked_in_whatever_order_they_come() {
 }
 
 #[tokio::test]
-async fn a_lost_connection_is_told_to_all_who_wait_and_the_next_request_opens_another() {
+async fn a_lost_connection_fails_pending_requests_and_the_next_one_reconnects() {
     let url = node(|number, mut stream| async move {
         while let Some(asked) = next(&mut stream).await {
             if number == 0 && asked["id"] == "1" {
@@ -136,7 +136,7 @@ async fn clients_are_spread_over_the_sockets() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_not_there_is_no_connection() {
+async fn an_unreachable_node_gives_no_connection() {
     let gone = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", gone.local_addr().unwrap());
     drop(gone);

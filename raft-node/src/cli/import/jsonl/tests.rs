@@ -44,7 +44,7 @@ fn file(messages: &[Message]) -> JsonLines {
 }
 
 #[test]
-fn what_a_message_had_is_kept() {
+fn optional_fields_are_kept() {
     let given = Message {
         client_id: Some("c".into()),
         reply_to: Some(1),
@@ -82,7 +82,7 @@ fn a_redacted_message_keeps_its_place_with_an_empty_text() {
 }
 
 #[test]
-fn replies_lead_to_where_the_message_is_here() {
+fn replies_are_mapped_to_the_new_seqs() {
     let messages = [
         message(11, "a", Some(3)),
         message(12, "b", Some(11)),
@@ -103,14 +103,14 @@ fn replies_lead_to_where_the_message_is_here() {
 
 /// Returns how many lines count as already imported if the room's newest messages are `newest`.
 fn done(file: &mut JsonLines, newest: &[Message]) -> u64 {
-    assert!(file.meet(newest).is_break(), "one page is enough");
-    assert_eq!(file.is_there(1), file.done > 0);
-    assert!(!file.is_there(file.done + 1));
+    assert!(file.scan_history(newest).is_break(), "one page is enough");
+    assert_eq!(file.is_imported(1), file.done > 0);
+    assert!(!file.is_imported(file.done + 1));
     file.done
 }
 
 #[test]
-fn the_rooms_newest_messages_tell_how_many_lines_are_there() {
+fn the_newest_messages_show_how_many_lines_are_imported() {
     let messages: Vec<Message> = (1..=9).map(|seq| message(seq, &format!("text {seq}"), None)).collect();
     let mut file = file(&messages);
     assert_eq!(done(&mut file, &[]), 0);
@@ -129,7 +129,7 @@ fn the_rooms_newest_messages_tell_how_many_lines_are_there() {
         ..message(1, "", None)
     };
     let emptied = message(1, "", None);
-    assert_eq!(print(&redacted), print(&emptied));
+    assert_eq!(fingerprint(&redacted), fingerprint(&emptied));
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn a_line_needs_only_sender_time_and_text() {
 }
 
 #[test]
-fn what_is_no_message_is_refused_with_the_reason() {
+fn an_invalid_line_is_refused_with_the_reason() {
     let good = serde_json::to_string(&message(1, "x", None)).expect("JSON");
     for (text, word) in [
         (String::new(), "EOF"),

@@ -2,11 +2,11 @@ use super::*;
 
 /// Parses a line, and describes the result as `<nick> text`, `* nick text`, `event` or `unknown`.
 fn said(line: &str) -> String {
-    match parse(line).said {
-        Said::Text { nick, text } => format!("<{nick}> {text}"),
-        Said::Action { nick, text } => format!("* {nick} {text}"),
-        Said::Event => "event".to_owned(),
-        Said::Unknown => "unknown".to_owned(),
+    match parse(line).kind {
+        LineKind::Text { nick, text } => format!("<{nick}> {text}"),
+        LineKind::Action { nick, text } => format!("* {nick} {text}"),
+        LineKind::Event => "event".to_owned(),
+        LineKind::Unknown => "unknown".to_owned(),
     }
 }
 
@@ -100,12 +100,12 @@ fn eggdrop() {
         ("[07:15] Nick change: lee -> lee2", "event"),
     ]);
     let midnight = parse("[00:00] --- Thu Feb 29 2024").stamp;
-    assert_eq!(midnight.clock, Some(0));
+    assert_eq!(midnight.time_of_day, Some(0));
     assert!(midnight.day.is_some());
 }
 
 #[test]
-fn lines_that_earlier_builds_read_say_the_same() {
+fn raw_format_lines_parse_the_same() {
     assert_said(&[
         ("[07:15] <kim>  two blanks ", "<kim>  two blanks "),
         ("[07:15] <kim[] > padded", "<kim[]> padded"),
@@ -131,7 +131,7 @@ fn signs_before_nicks_are_no_part_of_them() {
 }
 
 #[test]
-fn blanks_of_a_copy_from_a_browser_are_blanks() {
+fn non_breaking_spaces_count_as_spaces() {
     assert_said(&[
         ("[07:15]\u{a0}<kim>\u{a0}high tide", "<kim> high tide"),
         ("[07:15]\u{a0}*\u{a0}kim\u{a0}rows", "* kim rows"),
@@ -139,7 +139,7 @@ fn blanks_of_a_copy_from_a_browser_are_blanks() {
 }
 
 #[test]
-fn what_no_program_for_irc_writes_is_unknown() {
+fn other_formats_are_unknown() {
     for line in [
         "",
         " ",

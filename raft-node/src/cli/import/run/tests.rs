@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::cli::import::irc_sources;
-use crate::cli::testing::{self, Answer, refusal};
+use crate::cli::testing::{self, FakeResponse, refusal};
 
 #[derive(Default)]
 struct State {
@@ -71,7 +71,7 @@ impl Store {
     }
 }
 
-fn answer(method: &str, path: &str, body: &[u8], state: &mut State) -> Answer {
+fn answer(method: &str, path: &str, body: &[u8], state: &mut State) -> FakeResponse {
     let room = json!({"room": "r", "id": 1, "kind": "public", "created_at": "", "created_by": "root",
                       "first_seq": 0, "last_seq": 0, "member_count": 0, "rev": 1});
     Some(match (method, path.split('?').next()?) {
@@ -112,7 +112,7 @@ fn answer(method: &str, path: &str, body: &[u8], state: &mut State) -> Answer {
     })
 }
 
-fn batch(body: &[u8], state: &mut State) -> Answer {
+fn batch(body: &[u8], state: &mut State) -> FakeResponse {
     if state.refuse_from.is_some_and(|from| state.batches.len() >= from) {
         return Some(refusal(403, "forbidden"));
     }
@@ -235,7 +235,7 @@ async fn a_batch_whose_answer_was_lost_is_not_sent_twice() {
 }
 
 #[tokio::test]
-async fn an_interrupted_import_goes_on_where_it_stopped() {
+async fn an_interrupted_import_resumes() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
     let (bytes, texts) = log(95);
     let files = [
@@ -245,13 +245,17 @@ async fn an_interrupted_import_goes_on_where_it_stopped() {
     store.set(|state| state.refuse_from = Some(12));
     let failure = store.import(&files).await.expect_err("a batch is refused midway");
     assert!(
-        matches!(&failure, Failure::Midway { hint, .. } if hint.contains("115 lines were sent")),
+        matches!(&failure, Failure::WithHint { hint, .. } if hint.contains("115 lines were sent")),
         "{failure:?}"
     );
 
     store.set(|state| state.refuse_from = None);
     let summary = store.import(&files).await.expect("an import");
-    assert_eq!((summary.lines, summary.sent), (190, 75), "115 lines were already imported");
+    assert_eq!(
+        (summary.lines, summary.sent),
+        (190, 75),
+        "115 lines were already imported"
+    );
     assert_eq!(store.texts(), [texts.clone(), texts].concat());
 
     let summary = store.import(&files).await.expect("an import");
@@ -302,7 +306,7 @@ async fn a_half_written_last_line_waits_until_it_is_whole_or_old() {
 
     // The file has not changed for a while, so its last line counts as complete even without a newline.
     let old = std::fs::File::options().write(true).open(&whole).expect("the file");
-    old.set_modified(SystemTime::now() - 2 * WRITTEN_WITHIN)
+    old.set_modified(SystemTime::now() - 2 * PARTIAL_LINE_AGE_MAX)
         .expect("a time");
     let summary = store.import(&[whole]).await.expect("an import");
     assert_eq!((summary.sent, summary.half_written.len()), (1, 0));
@@ -373,7 +377,7 @@ async fn a_log_that_an_earlier_build_imported_is_not_doubled() {
 }
 
 #[tokio::test]
-async fn what_is_no_log_is_refused_but_for_raw() {
+async fn other_file_types_are_refused_without_raw() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
     for (name, bytes, word) in [
         ("2004-11-15.json", &b"[\n {\"text\": \"hi\"}\n]\n"[..], "import jsonl"),
@@ -424,7 +428,7 @@ async fn an_annotation_makes_threads() {
 
 /// irssi names its files after the channel, and writes the date inside the log.
 #[tokio::test]
-async fn a_log_that_says_its_date_needs_no_other() {
+async fn a_date_inside_the_log_is_enough() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
     let bytes = b"--- Log opened Thu Feb 29 22:10:05 2024\n22:10 <@ann> hi\n--- Day changed Fri Mar 01 2024\n07:15  * ann waves\n?\n";
     let summary = store.import(&[file(&directory, "#quay.log", bytes)]).await;
@@ -488,7 +492,7 @@ async fn what_cannot_be_imported_is_refused_before_anything_is_sent() {
 }
 
 #[tokio::test]
-async fn batches_stay_below_the_bound_of_a_body() {
+async fn batches_stay_below_the_body_limit() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
     // Control characters take six bytes each in JSON.
     let line = [b"[12:00] <ann> ".to_vec(), vec![1; TEXT_BYTES_MAX], b"\n".to_vec()].concat();

@@ -26,30 +26,31 @@ const KILL_LEAD_MAX: Duration = Duration::from_secs(1);
 /// The maximum time-out of one renewal attempt at one node.
 const ATTEMPT_MAX: Duration = Duration::from_secs(2);
 /// The delay between renewal attempts. It prevents a busy loop when nodes refuse immediately.
-pub(crate) const PAUSE: Duration = Duration::from_millis(20);
+pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// Two clocks are assumed to drift apart by less than one part in this many.
 const DRIFT: u32 = 1000;
 
 /// The intervals and safety margins derived from a ttl.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Bounds {
+pub(crate) struct LeaseTiming {
     /// The time from sending a successful renewal to sending the next one.
     pub(crate) renew_every: Duration,
     /// The time-out of one renewal attempt, which limits the time lost on a dead or paused node. Three attempts and
     /// their pauses fit between the time a renewal is due and `term`, which is at least a third of the ttl.
-    pub(crate) attempt: Duration,
+    pub(crate) attempt_timeout: Duration,
     term_lead: Duration,
     kill_lead: Duration,
     lost_lead: Duration,
 }
 
-impl Bounds {
-    pub(crate) fn of(ttl: Duration) -> Self {
+impl LeaseTiming {
+    pub(crate) fn from_ttl(ttl: Duration) -> Self {
         let short = (ttl / 10).min(KILL_LEAD_MAX);
         Self {
             renew_every: ttl / 3,
             // At least 1 ms, because the client rejects a zero time-out. Callers refuse a ttl below TTL_MIN.
-            attempt: ((ttl / 3).saturating_sub(PAUSE * 3) / 3).clamp(Duration::from_millis(1), ATTEMPT_MAX),
+            attempt_timeout: ((ttl / 3).saturating_sub(RETRY_DELAY * 3) / 3)
+                .clamp(Duration::from_millis(1), ATTEMPT_MAX),
             term_lead: (ttl / 3).min(TERM_LEAD_MAX),
             kill_lead: short.max(ttl / DRIFT),
             lost_lead: short,
@@ -81,10 +82,10 @@ mod tests {
 
     #[test]
     fn the_usual_ttl() {
-        let bounds = Bounds::of(ms(10_000));
+        let bounds = LeaseTiming::from_ttl(ms(10_000));
         let certain = ms(100_000);
         assert_eq!(bounds.renew_every, ms(10_000) / 3);
-        assert_eq!(bounds.attempt, (ms(10_000) / 3 - ms(60)) / 3);
+        assert_eq!(bounds.attempt_timeout, (ms(10_000) / 3 - ms(60)) / 3);
         assert_eq!(bounds.term_at(certain), certain - ms(10_000) / 3);
         assert_eq!(bounds.kill_at(certain), ms(99_000));
         assert_eq!(bounds.kill_when_lost(ms(95_000), certain), ms(96_000));
@@ -97,14 +98,14 @@ mod tests {
     fn every_ttl_keeps_the_order() {
         for ttl_ms in (1000..=3_600_000).step_by(977) {
             let (ttl, certain) = (ms(ttl_ms), ms(10_000_000));
-            let bounds = Bounds::of(ttl);
+            let bounds = LeaseTiming::from_ttl(ttl);
             let asked = certain - ttl;
             let (term, kill) = (bounds.term_at(certain), bounds.kill_at(certain));
             assert!(kill + ms(100) <= certain, "{ttl:?}");
             assert!(kill + ttl / 1000 <= certain, "{ttl:?}");
             assert!(term + ttl.min(ms(10_000)) / 5 <= kill, "{ttl:?}");
             assert!(
-                asked + bounds.renew_every + (bounds.attempt + PAUSE) * 3 <= term,
+                asked + bounds.renew_every + (bounds.attempt_timeout + RETRY_DELAY) * 3 <= term,
                 "{ttl:?}"
             );
         }
@@ -112,7 +113,7 @@ mod tests {
 
     #[test]
     fn the_longest_ttl_leaves_room_for_clocks_that_differ() {
-        let bounds = Bounds::of(ms(3_600_000));
+        let bounds = LeaseTiming::from_ttl(ms(3_600_000));
         let certain = ms(10_000_000);
         assert_eq!(bounds.term_at(certain), certain - ms(10_000));
         assert_eq!(bounds.kill_at(certain), certain - ms(3600));
@@ -121,8 +122,8 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_has_just_started_has_no_time_before_zero() {
-        let bounds = Bounds::of(ms(10_000));
+    fn deadlines_saturate_at_zero_just_after_boot() {
+        let bounds = LeaseTiming::from_ttl(ms(10_000));
         assert_eq!(bounds.term_at(ms(5)), Duration::ZERO);
         assert_eq!(bounds.kill_at(ms(5)), Duration::ZERO);
     }

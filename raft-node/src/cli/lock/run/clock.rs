@@ -15,9 +15,9 @@ pub(crate) fn now() -> Duration {
 
 /// The longest sleep between two checks of the clock. Timers stop while the machine is suspended, so this limits how
 /// long a command can outlive its lock after the machine resumes.
-pub(crate) const LOOK: Duration = Duration::from_millis(100);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Returns how long to sleep before checking again whether `until` has been reached.
-pub(crate) fn nap(until: Duration) -> Duration {
-    until.saturating_sub(now()).min(LOOK)
+pub(crate) fn next_sleep(until: Duration) -> Duration {
+    until.saturating_sub(now()).min(POLL_INTERVAL)
 }

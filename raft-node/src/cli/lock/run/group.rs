@@ -15,41 +15,41 @@ pub(super) fn signal(group: Pid, signal: Signal) {
 
 /// The processes that remain in a group after SIGKILL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Left {
-    Nobody,
+pub(super) enum Survivors {
+    None,
     /// Only processes of other users, which this process may not signal.
-    Others,
+    OtherUsers,
     /// Processes that have not exited yet.
     Dying,
 }
 
-impl Left {
+impl Survivors {
     pub(super) fn of(group: Pid) -> Self {
-        Self::by(killpg(group, None))
+        Self::from_probe(killpg(group, None))
     }
 
     /// Interprets the result of sending the null signal. EPERM means that all remaining processes belong to other
     /// users.
-    fn by(asked: nix::Result<()>) -> Self {
+    fn from_probe(asked: nix::Result<()>) -> Self {
         match asked {
-            Err(Errno::ESRCH) => Left::Nobody,
-            Err(Errno::EPERM) => Left::Others,
-            Ok(()) | Err(_) => Left::Dying,
+            Err(Errno::ESRCH) => Survivors::None,
+            Err(Errno::EPERM) => Survivors::OtherUsers,
+            Ok(()) | Err(_) => Survivors::Dying,
         }
     }
 
-    pub(super) fn in_words(self) -> Option<&'static str> {
+    pub(super) fn describe(self) -> Option<&'static str> {
         match self {
-            Left::Nobody => None,
-            Left::Others => Some("the command left processes of another user, which cannot be killed"),
-            Left::Dying => Some("some of the command's processes were killed but have not exited"),
+            Survivors::None => None,
+            Survivors::OtherUsers => Some("the command left processes of another user, which cannot be killed"),
+            Survivors::Dying => Some("some of the command's processes were killed but have not exited"),
         }
     }
 }
 
 /// Returns whether only zombies remain in the group. In a container, there may be no process that reaps them. Returns
 /// false if `/proc` cannot be read.
-pub(super) fn is_dead(group: Pid) -> bool {
+pub(super) fn has_only_zombies(group: Pid) -> bool {
     let Ok(processes) = std::fs::read_dir("/proc") else {
         return false;
     };
@@ -80,22 +80,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_group_that_is_not_there_is_gone() {
-        assert_eq!(Left::by(Err(Errno::ESRCH)), Left::Nobody);
-        assert_eq!(Left::by(Err(Errno::EPERM)), Left::Others);
-        assert_eq!(Left::by(Ok(())), Left::Dying);
-        assert_eq!(Left::by(Err(Errno::EINVAL)), Left::Dying);
-        assert_eq!(Left::of(nix::unistd::getpgrp()), Left::Dying);
-        assert!(Left::Nobody.in_words().is_none() && Left::Others.in_words().is_some());
+    fn only_esrch_means_that_the_group_has_exited() {
+        assert_eq!(Survivors::from_probe(Err(Errno::ESRCH)), Survivors::None);
+        assert_eq!(Survivors::from_probe(Err(Errno::EPERM)), Survivors::OtherUsers);
+        assert_eq!(Survivors::from_probe(Ok(())), Survivors::Dying);
+        assert_eq!(Survivors::from_probe(Err(Errno::EINVAL)), Survivors::Dying);
+        assert_eq!(Survivors::of(nix::unistd::getpgrp()), Survivors::Dying);
+        assert!(Survivors::None.describe().is_none() && Survivors::OtherUsers.describe().is_some());
     }
 
     #[test]
-    fn the_living_are_told_from_the_dead() {
+    fn zombies_are_distinguished_from_running_processes() {
         assert_eq!(state_and_group("7 (a) Z (b) S 1 42 42 0 -1"), Some(('S', 42)));
         assert_eq!(state_and_group("7 (sh) Z 1 -1 42"), Some(('Z', -1)));
         for line in ["", "7 (sh", "7 (sh) Z", "7 (sh) Z 1", "7 (sh) Z 1 x"] {
             assert_eq!(state_and_group(line), None, "{line}");
         }
-        assert!(!is_dead(nix::unistd::getpgrp()));
+        assert!(!has_only_zombies(nix::unistd::getpgrp()));
     }
 }

@@ -24,13 +24,13 @@ use tokio::sync::mpsc;
 pub(crate) use child::RunChild;
 pub(crate) use watchdog::RunWatchdog;
 
-use super::acquire::{Terms, held_by};
+use super::acquire::{LockOptions, explain_refusal};
 use super::parse_wait;
 use crate::cli::exit::Failure;
-use crate::cli::signals::{Signals, exit_by};
-use bounds::{Bounds, TTL_MIN};
-use renewals::{Claim, NEWS, Renewals};
-use tenure::{Outcome, Tenure};
+use crate::cli::signals::{Signals, signal_exit_code};
+use bounds::{LeaseTiming, TTL_MIN};
+use renewals::{Lease, RESULTS_CAPACITY, Renewer};
+use tenure::{GuardedCommand, Outcome};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -58,14 +58,14 @@ Exit codes:
   3         it is unknown whether the lock was acquired; the command did not run";
 
 /// The time-out for the final release request. It is short, because the ttl cleans up if the request fails.
-pub(crate) const RELEASE_WITHIN: Duration = Duration::from_secs(5);
+pub(crate) const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Run {
     lock: String,
     #[command(flatten)]
-    terms: Terms,
+    terms: LockOptions,
     /// How long to wait if the lock is held; 0 means do not wait [default: 60m]
     #[arg(long, value_name = "TIME", value_parser = parse_wait)]
     wait: Option<Duration>,
@@ -86,40 +86,40 @@ impl Run {
         let children = signal(SignalKind::child()).map_err(Failure::local)?;
         let asked = clock::now();
         let wait = self.wait.unwrap_or(Duration::from_millis(LOCK_WAIT_MS_MAX));
-        let wanted = self.terms.wanted(wait);
+        let wanted = self.terms.to_request(wait);
         // Dropping the request closes its connection, and the node then removes this waiter from the queue.
         let acquired = tokio::select! {
             biased;
             acquired = client.acquire_lock(&self.lock, &wanted) => acquired,
-            signal = signals.next() => return Err(exit_by(signal)),
+            signal = signals.next() => return Err(signal_exit_code(signal)),
         };
         let held = match acquired {
             Ok(held) => held,
-            Err(error) => return Err(held_by(client, &self.lock, error).await),
+            Err(error) => return Err(explain_refusal(client, &self.lock, error).await),
         };
-        let bounds = Bounds::of(self.terms.ttl);
+        let bounds = LeaseTiming::from_ttl(self.terms.ttl);
         let prepared = tokio::select! {
             biased;
-            signal = signals.next() => Err(exit_by(signal)),
+            signal = signals.next() => Err(signal_exit_code(signal)),
             prepared = self.prepare(client, &held, bounds, asked) => prepared,
         };
         let (renewals, certain, asked) = match prepared {
             Ok(prepared) => prepared,
             Err(failure) => {
                 // The command has not started. If the release fails, the lock expires after its ttl.
-                let _ = self.give_back(client, &held).await;
+                let _ = self.release(client, &held).await;
                 return Err(failure);
             }
         };
-        let (news, told) = mpsc::channel(NEWS);
+        let (news, told) = mpsc::channel(RESULTS_CAPACITY);
         let renewing = tokio::spawn(renewals.run(asked, news));
-        let tenure = Tenure {
+        let tenure = GuardedCommand {
             kind: "the lock",
             name: &self.lock,
             token: held.token,
             command: &self.command,
         };
-        let Outcome { code, left } = tenure.hold(bounds, certain, told, &mut signals, children).await;
+        let Outcome { code, survivors: left } = tenure.supervise(bounds, certain, told, &mut signals, children).await;
         renewing.abort();
 
         if let Some(left) = left {
@@ -129,7 +129,7 @@ impl Run {
             );
             return Err(code.err().unwrap_or(Failure::Exit(1)));
         }
-        if let (Err(error), Ok(_)) = (self.give_back(client, &held).await, &code) {
+        if let (Err(error), Ok(_)) = (self.release(client, &held).await, &code) {
             eprintln!("quorate: failed to release the lock, which will expire after its ttl: {error}");
         }
         match code? {
@@ -138,8 +138,8 @@ impl Run {
         }
     }
 
-    async fn give_back(&self, client: &Client, held: &HeldLock) -> Result<(), quorate_client::Error> {
-        let quickly = client.with_times(RELEASE_WITHIN, RELEASE_WITHIN);
+    async fn release(&self, client: &Client, held: &HeldLock) -> Result<(), quorate_client::Error> {
+        let quickly = client.with_times(RELEASE_TIMEOUT, RELEASE_TIMEOUT);
         quickly.release_lock(&self.lock, held.token).await
     }
 
@@ -149,19 +149,19 @@ impl Run {
         &self,
         client: &Client,
         held: &HeldLock,
-        bounds: Bounds,
+        bounds: LeaseTiming,
         mut asked: Duration,
-    ) -> Result<(Renewals, Duration, Duration), Failure> {
-        let claim = Claim::Lock {
+    ) -> Result<(Renewer, Duration, Duration), Failure> {
+        let claim = Lease::Lock {
             lock: self.lock.clone(),
             token: held.token,
         };
-        let renewals = Renewals::new(client, claim, bounds)?;
+        let renewals = Renewer::new(client, claim, bounds)?;
         let mut expires_in_ms = held.expires_in_ms;
         // The ttl is counted from the request, so a long wait for the lock uses it up. Renew before starting.
         if clock::now() >= asked + bounds.renew_every {
             asked = clock::now();
-            let quickly = client.with_times(bounds.renew_every, bounds.attempt);
+            let quickly = client.with_times(bounds.renew_every, bounds.attempt_timeout);
             expires_in_ms = quickly.renew_lock(&self.lock, held.token, None).await?.expires_in_ms;
         }
         Ok((renewals, asked + Duration::from_millis(expires_in_ms), asked))

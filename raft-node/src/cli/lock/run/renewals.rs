@@ -6,14 +6,14 @@ use quorate_client::wire::PutCandidate;
 use quorate_client::{Client, Error, Options};
 use tokio::sync::mpsc;
 
-use super::bounds::{Bounds, PAUSE};
+use super::bounds::{LeaseTiming, RETRY_DELAY};
 use super::clock;
 
 /// The result of one renewal attempt.
 #[derive(Debug)]
-pub(crate) enum News {
+pub(crate) enum RenewalResult {
     /// The lock is guaranteed to be held until this time.
-    Certain(Duration),
+    HeldUntil(Duration),
     /// The lock is lost, for this reason.
     Lost(String),
     /// The attempt failed at one node. The next node will be tried.
@@ -22,16 +22,16 @@ pub(crate) enum News {
 
 /// The capacity of the channel for renewal results. Results pile up only while the command is being stopped. When the
 /// channel is full, the renewal task waits.
-pub(crate) const NEWS: usize = 4;
+pub(crate) const RESULTS_CAPACITY: usize = 4;
 
 /// The lock or election leadership to renew.
 #[derive(Debug, Clone)]
-pub(crate) enum Claim {
+pub(crate) enum Lease {
     Lock {
         lock: String,
         token: u64,
     },
-    Lead {
+    Leadership {
         election: String,
         id: String,
         terms: PutCandidate,
@@ -39,18 +39,20 @@ pub(crate) enum Claim {
     },
 }
 
-impl Claim {
+impl Lease {
     /// Makes one renewal attempt.
-    pub(crate) async fn renew(&self, client: &Client) -> News {
+    pub(crate) async fn renew(&self, client: &Client) -> RenewalResult {
         let asked = clock::now();
-        let certain = |expires_in_ms| News::Certain(asked + Duration::from_millis(expires_in_ms));
+        let certain = |expires_in_ms| RenewalResult::HeldUntil(asked + Duration::from_millis(expires_in_ms));
         match self {
-            Claim::Lock { lock, token } => match client.renew_lock(lock, *token, None).await {
+            Lease::Lock { lock, token } => match client.renew_lock(lock, *token, None).await {
                 Ok(held) => certain(held.expires_in_ms),
-                Err(error) if matches!(error.code(), Some("lock_lost" | "not_found")) => News::Lost(error.to_string()),
-                Err(error) => News::Failed(error.to_string()),
+                Err(error) if matches!(error.code(), Some("lock_lost" | "not_found")) => {
+                    RenewalResult::Lost(error.to_string())
+                }
+                Err(error) => RenewalResult::Failed(error.to_string()),
             },
-            Claim::Lead {
+            Lease::Leadership {
                 election,
                 id,
                 terms,
@@ -62,30 +64,30 @@ impl Claim {
                     let leads = seen.leader.is_some_and(|leader| leader.token == *token);
                     match seen.candidates.iter().find(|candidate| leads && candidate.id == *id) {
                         Some(own) => certain(own.expires_in_ms),
-                        None => News::Lost(format!("the lead of \"{election}\" is lost")),
+                        None => RenewalResult::Lost(format!("the lead of \"{election}\" is lost")),
                     }
                 }
                 // The candidate was removed and cannot be re-added: another user has its id, or the election is full.
-                Err(Error::Refused(problem)) if problem.status != 401 => News::Lost(problem.detail),
-                Err(error) => News::Failed(error.to_string()),
+                Err(Error::Refused(problem)) if problem.status != 401 => RenewalResult::Lost(problem.detail),
+                Err(error) => RenewalResult::Failed(error.to_string()),
             },
         }
     }
 }
 
-pub(crate) struct Renewals {
+pub(crate) struct Renewer {
     /// One client per node, so that each attempt goes to a single node with its own time-out.
     nodes: Vec<Client>,
-    claim: Claim,
-    bounds: Bounds,
+    claim: Lease,
+    bounds: LeaseTiming,
 }
 
-impl Renewals {
-    pub(crate) fn new(client: &Client, claim: Claim, bounds: Bounds) -> Result<Self, Error> {
+impl Renewer {
+    pub(crate) fn new(client: &Client, claim: Lease, bounds: LeaseTiming) -> Result<Self, Error> {
         let options = Options {
-            deadline: bounds.attempt,
-            attempt: bounds.attempt,
-            connect: bounds.attempt,
+            deadline: bounds.attempt_timeout,
+            attempt: bounds.attempt_timeout,
+            connect: bounds.attempt_timeout,
             ..client.options().clone()
         };
         Ok(Self {
@@ -97,20 +99,26 @@ impl Renewals {
 
     /// Renews until the lock is lost or the receiver of `news` is dropped. `asked` is the send time of the last
     /// successful request.
-    pub(crate) async fn run(self, mut asked: Duration, news: mpsc::Sender<News>) {
+    pub(crate) async fn run(self, mut asked: Duration, news: mpsc::Sender<RenewalResult>) {
         let mut nodes = (0..self.nodes.len()).cycle();
         let mut node = nodes.next().expect("a client has an endpoint");
         loop {
             let due = asked + self.bounds.renew_every;
             while clock::now() < due {
-                if tokio::time::timeout(clock::nap(due), news.closed()).await.is_ok() {
+                if tokio::time::timeout(clock::next_sleep(due), news.closed())
+                    .await
+                    .is_ok()
+                {
                     return;
                 }
             }
             asked = loop {
                 let asked = clock::now();
                 let told = self.claim.renew(&self.nodes[node]).await;
-                let (renewed, lost) = (matches!(told, News::Certain(_)), matches!(told, News::Lost(_)));
+                let (renewed, lost) = (
+                    matches!(told, RenewalResult::HeldUntil(_)),
+                    matches!(told, RenewalResult::Lost(_)),
+                );
                 if news.send(told).await.is_err() || lost {
                     return;
                 }
@@ -118,7 +126,7 @@ impl Renewals {
                     break asked;
                 }
                 node = nodes.next().expect("a cycle has no end");
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             };
         }
     }

@@ -13,28 +13,28 @@ use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
 use nix::unistd::Pid;
 use tokio::sync::mpsc;
 
-use super::bounds::Bounds;
+use super::bounds::LeaseTiming;
 use super::clock;
-use super::group::{self, Left};
-use super::renewals::News;
+use super::group::{self, Survivors};
+use super::renewals::RenewalResult;
 use super::watchdog::Watchdog;
 use crate::cli::exit::Failure;
 use crate::cli::signals::Signals;
 
 /// How long to wait for a killed process group to disappear. A killed process exits immediately unless it is blocked in
 /// the kernel, but a zombie stays in its group until it is reaped.
-const GONE_WITHIN: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How the command ended.
 pub(crate) struct Outcome {
     /// The command's exit code, or a failure if it could not start or had to be stopped early.
     pub(crate) code: Result<u8, Failure>,
     /// The reason why some of the command's processes still exist. `None` if all have exited.
-    pub(crate) left: Option<&'static str>,
+    pub(crate) survivors: Option<&'static str>,
 }
 
 /// A held lock or leadership, and the command to run under it.
-pub(crate) struct Tenure<'a> {
+pub(crate) struct GuardedCommand<'a> {
     /// The words that precede the name in messages, such as `the lock`.
     pub(crate) kind: &'static str,
     pub(crate) name: &'a str,
@@ -42,17 +42,17 @@ pub(crate) struct Tenure<'a> {
     pub(crate) command: &'a [OsString],
 }
 
-impl Tenure<'_> {
-    fn what(&self) -> String {
+impl GuardedCommand<'_> {
+    fn describe(&self) -> String {
         format!("{} \"{}\"", self.kind, self.name)
     }
 
     /// Runs the command until it exits or the tenure ends. The SIGCHLD stream `children` must be created beforehand.
-    pub(crate) async fn hold(
+    pub(crate) async fn supervise(
         &self,
-        bounds: Bounds,
+        bounds: LeaseTiming,
         mut certain: Duration,
-        mut told: mpsc::Receiver<News>,
+        mut told: mpsc::Receiver<RenewalResult>,
         signals: &mut Signals,
         mut children: tokio::signal::unix::Signal,
     ) -> Outcome {
@@ -61,7 +61,7 @@ impl Tenure<'_> {
             Err(error) => {
                 return Outcome {
                     code: Err(Failure::local(error)),
-                    left: None,
+                    survivors: None,
                 };
             }
         };
@@ -69,14 +69,14 @@ impl Tenure<'_> {
         // Set once the command is being stopped: the reason, and the time at which to kill it.
         let mut ending: Option<(String, Duration)> = None;
         let watched = loop {
-            match has_ended(running.group) {
+            match has_exited(running.group) {
                 Ok(false) => {}
                 Ok(true) => break Ok(()),
                 Err(error) => break Err(error),
             }
             let now = clock::now();
             if ending.is_none() && now >= bounds.term_at(certain) {
-                let why = format!("{} could not be renewed in time: {failed}", self.what());
+                let why = format!("{} could not be renewed in time: {failed}", self.describe());
                 running.signal(Signal::SIGTERM);
                 ending = Some((why, bounds.kill_at(certain)));
             }
@@ -89,26 +89,26 @@ impl Tenure<'_> {
             tokio::select! {
                 _ = children.recv() => {}
                 Some(news) = told.recv(), if ending.is_none() => match news {
-                    News::Certain(until) => {
+                    RenewalResult::HeldUntil(until) => {
                         certain = until;
-                        if let Err(error) = running.watchdog.tell(running.group, bounds.kill_at(certain)) {
+                        if let Err(error) = running.watchdog.set_deadline(running.group, bounds.kill_at(certain)) {
                             running.signal(Signal::SIGTERM);
                             let kill_at = bounds.kill_when_lost(clock::now(), certain);
                             ending = Some((format!("the watchdog process has exited: {error}"), kill_at));
                         }
                     }
-                    News::Failed(why) => failed = why,
-                    News::Lost(why) => {
+                    RenewalResult::Failed(why) => failed = why,
+                    RenewalResult::Lost(why) => {
                         running.signal(Signal::SIGTERM);
                         ending = Some((why, bounds.kill_when_lost(clock::now(), certain)));
                     }
                 },
                 signal = signals.next() => running.signal(signal),
-                () = tokio::time::sleep(clock::nap(next)) => {}
+                () = tokio::time::sleep(clock::next_sleep(next)) => {}
             }
         };
         // In every case, kill the whole group, so that no process keeps running without the lock.
-        let (status, left) = running.end().await;
+        let (status, left) = running.kill_and_wait().await;
         let status = watched.and(status);
         if let Ok(Some(status)) = &status
             && ending.is_none()
@@ -116,10 +116,10 @@ impl Tenure<'_> {
             && clock::now() >= bounds.kill_at(certain)
         {
             // The watchdog killed the command, because this process was stopped or the machine was suspended.
-            let why = format!("{} expired", self.what());
+            let why = format!("{} expired", self.describe());
             ending = Some((why, certain));
         }
-        let left = left.in_words();
+        let left = left.describe();
         let code = match (ending, status) {
             (Some((why, _)), _) => {
                 let end = if left.is_some() {
@@ -127,13 +127,13 @@ impl Tenure<'_> {
                 } else {
                     "the command was stopped"
                 };
-                Err(Failure::No(412, "lock_lost", format!("{why}; {end}")))
+                Err(Failure::Detected(412, "lock_lost", format!("{why}; {end}")))
             }
             (None, Ok(Some(status))) => Ok(code_of(status)),
             (None, Ok(None)) => Err(Failure::Exit(1)),
             (None, Err(error)) => Err(Failure::local(error)),
         };
-        Outcome { code, left }
+        Outcome { code, survivors: left }
     }
 }
 
@@ -145,7 +145,7 @@ struct Running {
 }
 
 impl Running {
-    fn start(tenure: &Tenure<'_>, kill_at: Duration) -> std::io::Result<Self> {
+    fn start(tenure: &GuardedCommand<'_>, kill_at: Duration) -> std::io::Result<Self> {
         // Use the running binary, even if the file on disk has been replaced.
         let program = Path::new("/proc/self/exe");
         let own = if program.exists() {
@@ -168,7 +168,7 @@ impl Running {
         }
         let mut child = line.spawn()?;
         let group = Pid::from_raw(i32::try_from(child.id()).expect("a process id is an i32"));
-        if let Err(error) = watchdog.tell(group, kill_at) {
+        if let Err(error) = watchdog.set_deadline(group, kill_at) {
             let _ = killpg(group, Signal::SIGKILL);
             let _ = child.wait();
             return Err(error);
@@ -182,26 +182,30 @@ impl Running {
 
     /// Kills the remaining processes of the group and waits for them, so that the lock can be released. The exit status
     /// is `None` if the command did not exit in time.
-    async fn end(mut self) -> (std::io::Result<Option<ExitStatus>>, Left) {
+    async fn kill_and_wait(mut self) -> (std::io::Result<Option<ExitStatus>>, Survivors) {
         // The loop below detects processes that this user may not kill.
         let _ = killpg(self.group, Signal::SIGKILL);
-        let until = clock::now() + GONE_WITHIN;
+        let until = clock::now() + EXIT_TIMEOUT;
         let mut status = Ok(None);
         let left = loop {
             // Reap the child, because a zombie still counts as a member of the group.
             if matches!(status, Ok(None)) {
                 status = self.child.try_wait();
             }
-            let left = Left::of(self.group);
-            if left == Left::Nobody {
+            let left = Survivors::of(self.group);
+            if left == Survivors::None {
                 break left;
             }
             if clock::now() >= until {
-                break if group::is_dead(self.group) { Left::Nobody } else { left };
+                break if group::has_only_zombies(self.group) {
+                    Survivors::None
+                } else {
+                    left
+                };
             }
             tokio::time::sleep(Duration::from_millis(2)).await;
         };
-        if left == Left::Nobody {
+        if left == Survivors::None {
             self.watchdog.done().await;
         }
         // Otherwise the watchdog's pipe closes without `done`, which makes it kill the group once more.
@@ -210,7 +214,7 @@ impl Running {
 }
 
 /// Returns whether the process has exited. Does not reap it, so that its id cannot be reused yet.
-fn has_ended(process: Pid) -> std::io::Result<bool> {
+fn has_exited(process: Pid) -> std::io::Result<bool> {
     let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT | WaitPidFlag::WNOHANG;
     match waitid(Id::Pid(process), flags) {
         Ok(WaitStatus::StillAlive) | Err(Errno::EINTR) => Ok(false),

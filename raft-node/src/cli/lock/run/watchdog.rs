@@ -18,7 +18,7 @@ use crate::cli::exit::Failure;
 /// The last line that `run` sends. It means that the command's process group has exited.
 const DONE: &str = "done";
 /// How long `run` waits for the watchdog to read that line and exit.
-const DONE_WITHIN: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunWatchdog {}
@@ -39,8 +39,8 @@ impl RunWatchdog {
         loop {
             let nap = match watched {
                 // Keep killing, to catch a process that was being forked during the previous kill.
-                _ if killed => clock::LOOK,
-                Some((_, kill_at)) => clock::nap(kill_at),
+                _ if killed => clock::POLL_INTERVAL,
+                Some((_, kill_at)) => clock::next_sleep(kill_at),
                 None => Duration::from_secs(1),
             };
             let closed = match told.recv_timeout(nap) {
@@ -93,7 +93,7 @@ impl Watchdog {
     }
 
     /// Sends the watchdog the time at which to kill `group`.
-    pub(crate) fn tell(&mut self, group: Pid, kill_at: Duration) -> std::io::Result<()> {
+    pub(crate) fn set_deadline(&mut self, group: Pid, kill_at: Duration) -> std::io::Result<()> {
         self.write(&format!("{group} {}\n", kill_at.as_millis()))
     }
 
@@ -103,7 +103,7 @@ impl Watchdog {
         // The write fails only if the watchdog has already exited, which is fine.
         let _ = self.write(&format!("{DONE}\n"));
         drop(self.process.stdin.take());
-        let until = clock::now() + DONE_WITHIN;
+        let until = clock::now() + EXIT_TIMEOUT;
         while matches!(self.process.try_wait(), Ok(None)) {
             if clock::now() >= until {
                 let _ = self.process.kill();
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_group_and_a_moment_are_taken() {
+    fn only_a_group_id_and_a_deadline_are_accepted() {
         let moment = Duration::from_millis(1500);
         assert_eq!(parse("77 1500"), Some((Pid::from_raw(77), moment)));
         for line in ["", "77", "77 x", "x 1500", "-77 1500", "0 1500", "1 1500", "77 1500 9"] {

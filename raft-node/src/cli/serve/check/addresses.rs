@@ -28,13 +28,13 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
     let wanted = [("client-addr", config.client_addr), ("peer-addr", config.peer_addr)];
     // A running node may hold these ports itself. That is not a conflict, because a restart releases them first.
     let own = if findings.running {
-        ports_of_holder(config, &tables)
+        running_node_listeners(config, &tables)
     } else {
         Some(Vec::new())
     };
     for (setting, addr) in wanted {
         let is_others = |other: &&SocketAddr| own.as_ref().is_some_and(|own| !own.contains(other));
-        if !is_of_this_machine(addr.ip()) {
+        if !is_local_address(addr.ip()) {
             findings.error(format!(
                 "{setting}: this machine does not have the address {}: give one that `ip address` shows, or 0.0.0.0",
                 addr.ip()
@@ -114,7 +114,7 @@ fn listener(line: &str) -> Option<SocketAddr> {
 
 /// Returns the listening addresses of the process that has locked the data directory, or `None` if this user cannot see
 /// that process.
-fn ports_of_holder(config: &Config, tables: &[String]) -> Option<Vec<SocketAddr>> {
+fn running_node_listeners(config: &Config, tables: &[String]) -> Option<Vec<SocketAddr>> {
     let lock = config.data_dir.join("LOCK").canonicalize().ok()?;
     let open_files = |process: std::fs::DirEntry| {
         let descriptors = std::fs::read_dir(process.path().join("fd")).ok()?.flatten();
@@ -133,7 +133,7 @@ fn ports_of_holder(config: &Config, tables: &[String]) -> Option<Vec<SocketAddr>
     Some(listening.filter(is_own).filter_map(listener).collect())
 }
 
-fn is_of_this_machine(ip: IpAddr) -> bool {
+fn is_local_address(ip: IpAddr) -> bool {
     let ip = ip.to_canonical();
     let has_it = |interface: InterfaceAddress| {
         interface.address.is_some_and(|address| {

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use quorate_api::address::is_encrypted;
-use quorate_api::tls::{ENDS_SOON_S, KeyFiles, Made, check_host, for_clients};
+use quorate_api::tls::{EXPIRY_WARNING_S, KeyFiles, Loaded, check_host, load_client_port_certificate};
 use quorate_client::secret;
 use quorate_client::tls::{explain, pem, provider};
 use raft_node::clock::wall_ms;
 use raft_node::config::{Config, PeerFiles};
-use raft_node::peers::tls::examine;
+use raft_node::peers::tls::check_files;
 use raft_node::trust::trust;
 use rustls::RootCertStore;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
@@ -22,7 +22,7 @@ const RENEW: &str = "replace it, for example with `quorate cert --renew ID=HOST`
 pub(super) fn check(config: &Config, findings: &mut Findings) {
     let authorities = config.tls.ca_file.as_deref().and_then(|file| {
         let read = secret::read(file).and_then(|bytes| pem::certificates(&bytes));
-        findings.note("ca-file", read)
+        findings.record_error("ca-file", read)
     });
     if let Some(files) = &config.tls.client {
         client(config, files, authorities, findings);
@@ -31,7 +31,7 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
         peer(config.id, files, findings);
     }
     if config.join.iter().any(|url| is_encrypted(url)) {
-        findings.note("join", trust(&config.tls).map_err(|error| format!("{error:#}")));
+        findings.record_error("join", trust(&config.tls).map_err(|error| format!("{error:#}")));
     }
 }
 
@@ -41,12 +41,17 @@ fn client(
     authorities: Option<Vec<CertificateDer<'static>>>,
     findings: &mut Findings,
 ) -> Option<()> {
-    let cert = findings.note("tls-cert", secret::read(&files.cert));
-    let key = findings.note("tls-key", secret::read(&files.key));
-    let made = judge("tls-cert", &files.cert, for_clients(&cert?, &key?), findings)?;
+    let cert = findings.record_error("tls-cert", secret::read(&files.cert));
+    let key = findings.record_error("tls-key", secret::read(&files.key));
+    let made = check_loaded(
+        "tls-cert",
+        &files.cert,
+        load_client_port_certificate(&cert?, &key?),
+        findings,
+    )?;
     let (first, others) = made.cert.split_first()?;
-    let first = ParsedCertificate::try_from(first).map_err(|error| in_words(&error));
-    let first = findings.note("tls-cert", first)?;
+    let first = ParsedCertificate::try_from(first).map_err(|error| describe_error(&error));
+    let first = findings.record_error("tls-cert", first)?;
 
     if let Err(why) = check_host(&made, &config.advertise_client_url) {
         let text = format!("tls-cert: {why}; {RENEW}");
@@ -63,34 +68,34 @@ fn client(
     if let Err(error) = verify_server_cert_signed_by_trust_anchor(&first, &roots, others, UnixTime::now(), algorithms) {
         findings.warn(format!(
             "tls-cert: clients that trust only --ca-file will refuse it: {}",
-            in_words(&error)
+            describe_error(&error)
         ));
     }
     Some(())
 }
 
 fn peer(id: u64, files: &PeerFiles, findings: &mut Findings) -> Option<()> {
-    let cert = findings.note("peer-tls-cert", secret::read(&files.own.cert));
-    let key = findings.note("peer-tls-key", secret::read(&files.own.key));
-    let ca = findings.note("peer-tls-ca", secret::read(&files.ca));
-    judge(
+    let cert = findings.record_error("peer-tls-cert", secret::read(&files.own.cert));
+    let key = findings.record_error("peer-tls-key", secret::read(&files.own.key));
+    let ca = findings.record_error("peer-tls-ca", secret::read(&files.ca));
+    check_loaded(
         "peer-tls-cert",
         &files.own.cert,
-        examine(&[cert?, key?, ca?], id),
+        check_files(&[cert?, key?, ca?], id),
         findings,
     )
 }
 
 /// Records any error, flaw or imminent expiry of loaded certificate files. Returns the value if others would accept it.
-fn judge<T>(setting: &str, file: &Path, made: Result<Made<T>, String>, findings: &mut Findings) -> Option<T> {
+fn check_loaded<T>(setting: &str, file: &Path, made: Result<Loaded<T>, String>, findings: &mut Findings) -> Option<T> {
     let setting = format!("{setting}: {}", file.display());
-    let made = findings.note(&setting, made)?;
+    let made = findings.record_error(&setting, made)?;
     if let Some(flaw) = made.flaw {
         findings.error(format!("{setting}: others would refuse it: {flaw}; {RENEW}"));
         return None;
     }
     let left_s = made.expires_s - i64::try_from(wall_ms() / 1000).ok()?;
-    if left_s < ENDS_SOON_S {
+    if left_s < EXPIRY_WARNING_S {
         let days = left_s.max(0) / (24 * 3600) + 1;
         findings.warn(format!(
             "{setting}: a certificate in it expires in less than {days} day(s); {RENEW}"
@@ -99,6 +104,6 @@ fn judge<T>(setting: &str, file: &Path, made: Result<Made<T>, String>, findings:
     Some(made.value)
 }
 
-fn in_words(error: &rustls::Error) -> String {
+fn describe_error(error: &rustls::Error) -> String {
     explain(error).unwrap_or_default()
 }

@@ -12,10 +12,10 @@ use anyhow::{Context, bail, ensure};
 use nix::unistd::{AccessFlags, access, geteuid};
 use quorate_api::KeySource;
 use quorate_client::secret;
-use quorate_storage::check_agreement;
-use quorate_storage::log::look_at_log;
+use quorate_storage::check_consistency;
+use quorate_storage::log::inspect_log;
 use quorate_storage::node_dir::NodeDir;
-use quorate_storage::state::look_at_state;
+use quorate_storage::state::inspect_state;
 use raft_node::audit::{Output, Target};
 use raft_node::config::Config;
 
@@ -31,14 +31,14 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
     let in_words = |error: anyhow::Error| error.to_string();
     findings.running = is_locked(&config.data_dir.join("LOCK"));
     let checked = data_dir(config, findings).map_err(in_words);
-    findings.note("data-dir", checked);
+    findings.record_error("data-dir", checked);
     if let Some(Target::File(path)) = &config.audit {
         let checked = audit(path, &config.data_dir, findings.running).map_err(in_words);
-        findings.note("audit", checked);
+        findings.record_error("audit", checked);
     }
     for issuer in &config.accounts.issuers {
         if let KeySource::File(path) = &issuer.keys {
-            findings.note(&format!("issuer {:?}: jwks_file", issuer.issuer), key_set(path));
+            findings.record_error(&format!("issuer {:?}: jwks_file", issuer.issuer), key_set(path));
         }
     }
 }
@@ -73,7 +73,7 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
     }
     let copy = scratch()?;
     let checked = contents(config, copy.path(), findings);
-    checked.map_err(|error| renamed(&error, copy.path(), dir))
+    checked.map_err(|error| with_original_path(&error, copy.path(), dir))
 }
 
 fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Result<()> {
@@ -103,7 +103,7 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
     if findings.running {
         return Ok(());
     }
-    let applied = look_at_state(&dir.join("state"), |_, applied| applied.clone())?.unwrap_or_default();
+    let applied = inspect_state(&dir.join("state"), |_, applied| applied.clone())?.unwrap_or_default();
     if opened.seed().is_some() {
         return Ok(());
     }
@@ -111,7 +111,7 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
         findings.warn("data-dir: the log was not tested: it has format 1, which cannot be read without changing it");
         return Ok(());
     }
-    let log = look_at_log(&dir.join("log"), 0, &mut |_| ())?;
+    let log = inspect_log(&dir.join("log"), 0, &mut |_| ())?;
     let has_begun = applied.last.is_some() || dir.join("log.mark").exists();
     if let Some(lost) = log.lost.filter(|_| has_begun) {
         bail!(
@@ -124,7 +124,7 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
     let installed = applied
         .last
         .filter(|last| pointer.contains(&format!("installed {last}\n")));
-    Ok(check_agreement(&opened, &log.state, applied.last, installed)?)
+    Ok(check_consistency(&opened, &log.state, applied.last, installed)?)
 }
 
 /// Checks that this user may read and write `path` and its contents, down to `depth` levels.
@@ -188,7 +188,9 @@ fn audit(path: &Path, data_dir: &Path, running: bool) -> anyhow::Result<()> {
     let copy = folder.path().join("audit");
     fs::write(&copy, end)?;
     let opened = Output::open(&Target::File(copy.clone()));
-    opened.map(drop).map_err(|error| renamed(&error, &copy, path))
+    opened
+        .map(drop)
+        .map_err(|error| with_original_path(&error, &copy, path))
 }
 
 fn key_set(path: &Path) -> Result<(), String> {
@@ -215,7 +217,7 @@ fn scratch() -> anyhow::Result<tempfile::TempDir> {
 }
 
 /// Rewrites an error about the temporary copy so that it names the original path.
-fn renamed(error: &anyhow::Error, copy: &Path, original: &Path) -> anyhow::Error {
+fn with_original_path(error: &anyhow::Error, copy: &Path, original: &Path) -> anyhow::Error {
     let text = error
         .to_string()
         .replace(&*copy.to_string_lossy(), &original.to_string_lossy());

@@ -4,8 +4,8 @@
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::Idempotency;
 use quorate_state_machine::{
-    AcquireLock, Command, CreateRoom, CreateSession, DeleteUser, EditMessage, EntryMeta, Envelope, Home, NewMessage,
-    PinMessage, React, RemoveMember, RoomKind, RunId, SendMessages, Seq, Tick, TokenHash, WaiterId,
+    AcquireLock, Command, CreateRoom, CreateSession, DeleteUser, EditMessage, EntryMeta, Envelope, NewMessage,
+    PinMessage, React, RemoveMember, RoomKind, RunId, SendMessages, Seq, Tick, TokenHash, WaiterId, WaiterNode,
 };
 
 use crate::random::Entry;
@@ -93,7 +93,7 @@ fn waiters() -> Vec<Envelope> {
             wait_ms: 1000,
             data: None,
             waiter: WaiterId(n),
-            home: Home { node: 1, run: RunId(1) },
+            home: WaiterNode { node: 1, run: RunId(1) },
         });
         keyed(&n.to_string(), root(acquire))
     });
@@ -124,7 +124,7 @@ fn expiry() -> Vec<Entry> {
             wait_ms: 0,
             data: None,
             waiter: WaiterId(n),
-            home: Home { node: 1, run: RunId(1) },
+            home: WaiterNode { node: 1, run: RunId(1) },
         }))
     });
     let later = EntryMeta {

@@ -6,8 +6,8 @@ use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_state_machine::command::{Idempotency, Patch};
 use quorate_state_machine::{
-    AcquireLock, Command, CreateRoom, CreateSession, CreateUser, EntryMeta, Envelope, Home, NewMessage, RoomKind,
-    RunId, SendMessages, Seq, TokenHash, UpdateUser, WaiterId,
+    AcquireLock, Command, CreateRoom, CreateSession, CreateUser, EntryMeta, Envelope, NewMessage, RoomKind, RunId,
+    SendMessages, Seq, TokenHash, UpdateUser, WaiterId, WaiterNode,
 };
 
 use crate::random::{self, Entry};
@@ -27,7 +27,7 @@ pub(super) fn record() -> Vec<(String, Vec<Entry>)> {
         chapters.push((name, keyed(commands)));
     }
     chapters.push(("random".to_owned(), histories(random::history())));
-    chapters.push(("random-talk".to_owned(), histories(random::talk())));
+    chapters.push(("random-talk".to_owned(), histories(random::message_history())));
     chapters.push(("fields".to_owned(), keyed(fields())));
     chapters
 }
@@ -141,7 +141,7 @@ fn fields() -> Vec<(EntryMeta, Envelope)> {
                 wait_ms,
                 data: Some(format!("\"{}\"", x(data - 2))),
                 waiter: WaiterId(1),
-                home: Home { node: 1, run: RunId(1) },
+                home: WaiterNode { node: 1, run: RunId(1) },
             })));
         }
         for (ttl_ms, device) in [

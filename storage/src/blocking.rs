@@ -7,7 +7,7 @@
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Runs `work`, which may block, while another thread takes over the runtime's other tasks.
-pub fn aside<R>(work: impl FnOnce() -> R) -> R {
+pub fn block_in_place<R>(work: impl FnOnce() -> R) -> R {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
         // There is no runtime, or it is single-threaded.
@@ -15,10 +15,10 @@ pub fn aside<R>(work: impl FnOnce() -> R) -> R {
     }
 }
 
-/// Runs `work` like `aside` if `may_take_long` is set, and directly otherwise.
-pub fn aside_if<R>(may_take_long: bool, work: impl FnOnce() -> R) -> R {
+/// Runs `work` like `block_in_place` if `may_take_long` is set, and directly otherwise.
+pub fn block_in_place_if<R>(may_take_long: bool, work: impl FnOnce() -> R) -> R {
     match may_take_long {
-        true => aside(work),
+        true => block_in_place(work),
         false => work(),
     }
 }
@@ -33,22 +33,22 @@ mod tests {
     /// The work waits for another task on a runtime with one worker thread. Without a multi-threaded runtime it simply
     /// runs.
     #[test]
-    fn others_go_on_meanwhile() {
+    fn other_tasks_run_during_blocking_work() {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .build()
             .unwrap();
         let (other, done) = mpsc::channel();
         let work = runtime.spawn(async move {
-            let came = aside(|| done.recv_timeout(Duration::from_secs(20)));
+            let came = block_in_place(|| done.recv_timeout(Duration::from_secs(20)));
             // The task continues normally afterwards.
             tokio::task::yield_now().await;
             came
         });
         runtime.spawn(async move { other.send(7) });
         assert_eq!(runtime.block_on(work).unwrap(), Ok(7));
-        assert_eq!(aside(|| 8), 8);
+        assert_eq!(block_in_place(|| 8), 8);
         let single = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        assert_eq!(single.block_on(async { aside(|| 9) }), 9);
+        assert_eq!(single.block_on(async { block_in_place(|| 9) }), 9);
     }
 }
