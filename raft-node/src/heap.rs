@@ -10,3 +10,18 @@ use tikv_jemallocator::Jemalloc;
 
 #[global_allocator]
 static ALLOCATOR: Jemalloc = Jemalloc;
+
+/// Makes glibc return RocksDB's large allocations to the system as soon as they are freed.
+///
+/// By default glibc raises both thresholds to the largest block that was freed. After a few large write batches, each of
+/// its arenas then keeps tens of MiB. A memtable's blocks of 1 MiB stay below the fixed threshold and are reused.
+pub(crate) fn limit_glibc_retention() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    #[expect(unsafe_code, reason = "glibc's allocator has no safe interface")]
+    // SAFETY: `mallopt` takes two integers, and changes the allocator's settings under the allocator's own lock.
+    unsafe {
+        use nix::libc::{M_MMAP_THRESHOLD, M_TRIM_THRESHOLD, mallopt};
+        mallopt(M_MMAP_THRESHOLD, 2 << 20);
+        mallopt(M_TRIM_THRESHOLD, 4 << 20);
+    }
+}

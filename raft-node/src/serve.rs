@@ -107,6 +107,7 @@ async fn run_as(
     };
     // Before the stores, which size their own use of descriptors by the limit.
     descriptors::fit(&mut limits);
+    crate::heap::limit_glibc_retention();
 
     let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
     if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context("failed to read the file REFUSED")? {
