@@ -74,9 +74,14 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
 
 /// Notices a disk that hangs. A leader answers no write in that time, so it hands leadership over if a majority's disks work.
 /// If that fails, the process ends. Where the other disks stall too, no other node would do better, and the leader waits.
+///
+/// A follower acknowledges no heartbeat while its disk hangs. If a majority does that, the leader stops its heartbeats for a
+/// while. So a node starts no election after a time-out until that pause is over. It still replaces a leader that has exited.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
     let mut was_hanging = false;
     let mut behind_since = None::<Instant>;
+    let heartbeat_pause = Duration::from_millis(core.raft.config().quorum_loss_probe_interval.unwrap_or(0));
+    let mut may_campaign_at = Instant::now();
     let mut ticks = tokio::time::interval(WATCH_EVERY);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
@@ -86,11 +91,16 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
             tracing::warn!("the disk hangs: a write of the log has not come back within the election time-out");
         }
         was_hanging = hangs;
+        let now = Instant::now();
+        if hangs {
+            may_campaign_at = now + heartbeat_pause;
+        }
+        core.raft.runtime_config().elect(now >= may_campaign_at);
         if !(hangs && core.leads() && core.majority_of_followers_has_whole_log()) {
             behind_since = None;
             continue;
         }
-        let behind_for = behind_since.get_or_insert_with(Instant::now).elapsed();
+        let behind_for = now - *behind_since.get_or_insert(now);
         if behind_for > election_max * 5 {
             (core.on_fatal)("the disk hangs, and nobody has taken leadership over".to_owned());
             return;

@@ -108,3 +108,26 @@ async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
         cluster.nodes[n].stop().await;
     }
 }
+
+/// The leader's silence may only mean that it has missed the replies of these nodes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn followers_start_no_election_until_their_disks_work_again() {
+    let cluster = Cluster::start(3).await;
+    let leader = cluster.leader().await;
+    let followers = [1, 2].map(|n| &cluster.nodes[(leader + n) % 3]);
+    let term = || followers[0].core.raft.metrics().borrow_watched().current_term;
+    let before = term();
+    for follower in followers {
+        follower.disk_hangs.store(true, Ordering::Relaxed);
+    }
+    // The followers keep their idle connections, so the leader is silent for them and not lost.
+    cluster.nodes[leader].core.raft.runtime_config().heartbeat(false);
+    // An election would begin within 1.2 s.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    assert_eq!(term(), before);
+    for follower in followers {
+        follower.disk_hangs.store(false, Ordering::Relaxed);
+    }
+    until("a follower starts an election", || (term() > before).then_some(())).await;
+    cluster.stop().await;
+}
