@@ -107,6 +107,7 @@ async fn run_as(
     };
     // This must precede opening the stores, which size their use of file descriptors by the limit.
     descriptors::fit_limits(&mut limits);
+    crate::heap::limit_glibc_retention();
 
     let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
     if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context("failed to read the file REFUSED")? {
