@@ -1,0 +1,99 @@
+"""Implements cluster-scripts/check-tidy. Runs in the root of the clone, and reads the output of `git ls-files -z`."""
+
+import posixpath
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from imports import cycles
+
+FOLDER_FILES_MAX = 25
+CYCLE_FILES_MAX = 8
+SERVER_SOURCES = ("api/src/", "api/service/src/", "raft-node/src/")
+SOURCE = re.compile(r".*\.(?:rs|ts|js|mjs|py|sh)|cluster-scripts/[\w-]+")
+# Released programs, aliases for them, generated files, and this list of words.
+EXEMPT = re.compile(r"jepsen-like-tests/released/|.*/test/released/|.*/released\.rs|.*/dist/|cluster-scripts/(?:tidy-|check-tidy)")
+COMMENT = re.compile(r"(?:^|\s)(?://|#\s|/?\*+\s)(.*)")
+PRONOUN = re.compile(r"\b(?:he|him|his|himself|she|her|herself|whoever)\b", re.IGNORECASE)
+DEFINITION = re.compile(r"\b(?:struct|enum|trait|type|class|interface|mod|fn|function|def) (\w+)")
+# Names that no type, module or function may have, and what to write instead.
+RETIRED = {
+    "whispers": "gossip",
+    "kept": "cache",
+    "shown": "view",
+    "place": "permit, row key, cursor or destination",
+    "places": "concurrency",
+    "seats": "pool",
+    "new_life": "new_epoch",
+    "founding": "bootstrap",
+    "raising": "version_upgrade",
+    "forgetting": "retention",
+    "survey": "member_poll",
+    "duties": "background",
+    "gathering": "batching",
+    "deed": "audit action",
+    "deeds": "actions",
+    "ear": "receiver",
+    "mouth": "sender",
+    "told": "batch",
+    "news": "user_feed",
+    "teller": "builder",
+    "again": "retry or replay",
+    "front": "middleware",
+    "asking": "dispatch",
+    "unseen": "invisible",
+    "patience": "backoff or time-out",
+    "courier": "delivery",
+    "door": "acceptor or transport",
+    "wishes": "settings",
+    "trouble": "error",
+    "dice": "rng",
+    "tell": "emit",
+    "hear": "receive",
+}
+
+
+def word_problems(file: str, text: str) -> Iterator[str]:
+    for number, line in enumerate(text.split("\n"), 1):
+        comment = COMMENT.search(line)
+        if comment and (pronoun := PRONOUN.search(comment[1])):
+            yield f'{file}:{number}: write "it", "they" or a noun instead of "{pronoun[0]}"'
+        code = line[: comment.start()] if comment else line
+        for name in DEFINITION.findall(re.sub(r'"[^"]*"', "", code)):
+            if instead := RETIRED.get(name.lower()):
+                yield f"{file}:{number}: the name {name} is retired; write {instead}"
+        if file.startswith("api/service/") and re.search(r"/v1\b", code):
+            yield f"{file}:{number}: api/service must not know a path of /v1"
+
+
+def folder_problems(files: Mapping[str, str]) -> Iterator[str]:
+    for folder, count in Counter(posixpath.dirname(file) for file in files if "/src/" in file).items():
+        if count > FOLDER_FILES_MAX:
+            yield f"{folder} has {count} files, and at most {FOLDER_FILES_MAX} are allowed: sort them into folders"
+
+
+def cycle_problems(files: Mapping[str, str]) -> Iterator[str]:
+    for source in SERVER_SOURCES:
+        crate = {file.removeprefix(source): text for file, text in files.items() if file.startswith(source)}
+        for cycle in cycles(crate):
+            if len(cycle) > CYCLE_FILES_MAX:
+                modules = ", ".join(sorted("::".join(module) for module in cycle))
+                yield f"{source}: {len(cycle)} files import each other, and at most {CYCLE_FILES_MAX} may: {modules}"
+
+
+def main() -> int:
+    names = [name for name in sys.stdin.read().split("\0") if SOURCE.fullmatch(name) and not EXEMPT.match(name)]
+    files = {name: Path(name).read_text(encoding="utf-8") for name in names}
+    problems = [problem for file, text in files.items() for problem in word_problems(file, text)]
+    problems += [*folder_problems(files), *cycle_problems(files)]
+    for problem in problems:
+        print(problem, file=sys.stderr)
+    if not problems:
+        print(f"{len(files)} source files are tidy")
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
