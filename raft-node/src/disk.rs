@@ -78,7 +78,7 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
 /// A follower acknowledges no heartbeat while its disk hangs. If a majority does that, the leader stops its heartbeats for a
 /// while. So a node starts no election after a time-out until that pause is over. It still replaces a leader that has exited.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
-    let mut was_hanging = false;
+    let mut hung_since = None::<Instant>;
     let mut behind_since = None::<Instant>;
     let heartbeat_pause = Duration::from_millis(core.raft.config().quorum_loss_probe_interval.unwrap_or(0));
     let mut may_campaign_at = Instant::now();
@@ -87,17 +87,21 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
     loop {
         ticks.tick().await;
         let hangs = oldest().is_some_and(|age| age > election_max);
-        if hangs && !was_hanging {
+        if hangs && hung_since.is_none() {
             tracing::warn!("the disk hangs: a write of the log has not come back within the election time-out");
         }
-        was_hanging = hangs;
         let now = Instant::now();
+        hung_since = hangs.then(|| hung_since.unwrap_or(now));
         if hangs {
             may_campaign_at = now + heartbeat_pause;
         }
         core.raft.runtime_config().elect(now >= may_campaign_at);
         if !(hangs && core.leads() && core.majority_of_followers_has_whole_log()) {
             behind_since = None;
+            // A follower may lag only because it needs this disk, or because it cannot reach this node.
+            if hung_since.is_some_and(|since| now - since > election_max * 8) {
+                core.hand_over().await;
+            }
             continue;
         }
         let behind_for = now - *behind_since.get_or_insert(now);

@@ -1,46 +1,64 @@
 //! Back-pressure for commands that fill a log entry alone.
 //!
-//! They are proposed one at a time, and each is followed by a pause. So they never fill the proposer's queue, small commands
-//! wait behind at most one of them, and the disks have time for flushes and compactions. A slower disk makes the pauses longer.
+//! They are proposed one at a time, and each is followed by a pause. So they never fill the proposer's queue, small
+//! commands wait behind at most one of them, and the disks have time for flushes and compactions. A slower disk makes
+//! the pauses longer.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-/// A pause is this many times as long as the command before it took. Large commands thus get a third of the log's time.
+/// A pause is this many times as long as the command before it took, so large commands get a third of the log's time.
 const PAUSE_FACTOR: u32 = 2;
 /// A command that waited in vain for a majority must not delay the next one for long.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The bytes of commands that may wait for a permit. Further commands are refused.
+const WAITING_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Clone)]
 pub(crate) struct LargeCommands {
-    /// When the next command may start. The lock is fair, and is held while a command is proposed. The budgets for bodies and
-    /// for forwarded requests bound how many commands wait for it.
+    /// When the next command may start. The lock is fair, and the [`LargePermit`] holds it.
     next_start: Arc<Mutex<Instant>>,
+    waiting_bytes: Arc<Semaphore>,
+}
+
+/// The right to propose a large command. It stays with the command until its entry is decided, even if the caller has
+/// disconnected. Dropping it starts the pause.
+pub(crate) struct LargePermit {
+    next_start: OwnedMutexGuard<Instant>,
+    start: Instant,
 }
 
 impl LargeCommands {
     pub(crate) fn new() -> Self {
         Self {
             next_start: Arc::new(Mutex::new(Instant::now())),
+            waiting_bytes: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
         }
     }
 
-    /// Runs `propose` after the earlier large commands. None: it was not started, because half of its time has passed.
-    pub(crate) async fn pace<T>(&self, deadline: Instant, propose: impl Future<Output = T>) -> Option<T> {
+    /// Waits for the earlier large commands. Returns `None` if too many bytes wait already, or if the command cannot
+    /// start within half of its time.
+    pub(crate) async fn acquire(&self, bytes: u32, deadline: Instant) -> Option<LargePermit> {
+        let _waiting = self.waiting_bytes.try_acquire_many(bytes).ok()?;
         let now = Instant::now();
         let latest_start = now + deadline.saturating_duration_since(now) / 2;
-        let mut next_start = timeout_at(latest_start, self.next_start.lock()).await.ok()?;
+        let lock = self.next_start.clone().lock_owned();
+        let next_start = timeout_at(latest_start, lock).await.ok()?;
         if *next_start > latest_start {
             return None;
         }
         sleep_until(*next_start).await;
         let start = Instant::now();
-        let result = propose.await;
-        *next_start = Instant::now() + (start.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
-        Some(result)
+        Some(LargePermit { next_start, start })
+    }
+}
+
+impl Drop for LargePermit {
+    fn drop(&mut self) {
+        *self.next_start = Instant::now() + (self.start.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
     }
 }
 
@@ -50,25 +68,33 @@ mod tests {
 
     use super::*;
 
-    /// When each of some commands starts, in ms. All arrive at once with 5 s of time, and each takes `takes_ms`.
-    async fn starts(commands: usize, takes_ms: u64) -> Vec<Option<u128>> {
+    /// Returns when each command starts, in ms. All arrive at once with 5 s of time, and each takes `takes_ms`.
+    async fn starts(commands: usize, mib: u32, takes_ms: u64) -> Vec<Option<u128>> {
         let (large, arrival) = (LargeCommands::new(), Instant::now());
         let propose = || async {
+            let _permit = large.acquire(mib << 20, arrival + Duration::from_secs(5)).await?;
             let start = arrival.elapsed().as_millis();
             tokio::time::sleep(Duration::from_millis(takes_ms)).await;
-            start
+            Some(start)
         };
-        join_all((0..commands).map(|_| large.pace(arrival + Duration::from_secs(5), propose()))).await
+        join_all((0..commands).map(|_| propose())).await
     }
 
     #[tokio::test(start_paused = true)]
     async fn large_commands_get_a_third_of_the_time() {
-        assert_eq!(starts(3, 100).await, [Some(0), Some(300), Some(600)]);
+        assert_eq!(starts(3, 4, 100).await, [Some(0), Some(300), Some(600)]);
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_pause_is_bounded_and_a_late_command_is_not_started() {
-        assert_eq!(starts(3, 1000).await, [Some(0), Some(2000), None]);
-        assert_eq!(starts(2, 2000).await, [Some(0), None]);
+        assert_eq!(starts(3, 4, 1000).await, [Some(0), Some(2000), None]);
+        assert_eq!(starts(2, 4, 2000).await, [Some(0), None]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_bytes_that_wait_are_bounded() {
+        let started = starts(8, 16, 10).await;
+        assert_eq!(started[..4], [Some(0), Some(30), Some(60), Some(90)]);
+        assert_eq!(started[5..], [None; 3]);
     }
 }

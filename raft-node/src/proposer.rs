@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use crate::clock::Clock;
 use crate::gathering::Gathering;
-use crate::large_commands::LargeCommands;
+use crate::large_commands::{LargeCommands, LargePermit};
 use crate::metrics::ProposalMetrics;
 use crate::state_machine::{AppliedNow, Raft};
 use crate::tasks::spawn_vital;
@@ -76,6 +76,7 @@ struct Waiting {
     answer: Answer,
     /// Its bytes' share of the bound.
     room: OwnedSemaphorePermit,
+    large: Option<LargePermit>,
 }
 
 type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
@@ -134,14 +135,14 @@ impl Proposer {
 
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
-        if command.len() <= PACK_BYTES_MAX {
-            return self.enqueue(command, deadline).await;
+        let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
+        let mut large = None;
+        if command.len() > PACK_BYTES_MAX {
+            large = Box::pin(self.large.acquire(size, deadline)).await;
+            if large.is_none() {
+                return self.failed(ProposeError::Overloaded);
+            }
         }
-        let paced = Box::pin(self.large.pace(deadline, self.enqueue(command, deadline))).await;
-        paced.unwrap_or_else(|| self.failed(ProposeError::Overloaded))
-    }
-
-    async fn enqueue(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         let (answer, outcome) = oneshot::channel();
         let stage = Arc::new(AtomicU8::new(QUEUED));
         let applied_before = self.applied.borrow().index();
@@ -149,7 +150,6 @@ impl Proposer {
         if self.flow.lock().is_late(now) {
             return self.failed(ProposeError::Overloaded);
         }
-        let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
         let Ok(room) = self.bytes.clone().try_acquire_many_owned(size) else {
             return self.failed(ProposeError::Overloaded);
         };
@@ -165,6 +165,7 @@ impl Proposer {
             stage: stage.clone(),
             answer,
             room,
+            large,
         };
         match queue.try_send(waiting) {
             Ok(()) => {}
@@ -342,6 +343,7 @@ impl<S: StateStore> Pump<S> {
                     stage: waiting.stage,
                     answer: waiting.answer,
                     _room: waiting.room,
+                    _large: waiting.large,
                 });
             }
             if commands.len() >= PACK_COMMANDS_MAX || bytes >= PACK_BYTES_MAX {
@@ -376,6 +378,7 @@ struct Proposed {
     answer: Answer,
     /// Given back when the entry is decided.
     _room: OwnedSemaphorePermit,
+    _large: Option<LargePermit>,
 }
 
 /// True if the entry was committed.

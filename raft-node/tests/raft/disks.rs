@@ -92,7 +92,7 @@ async fn a_leader_whose_disk_hangs_ends_where_nobody_takes_over() {
 
 /// Another leader would need this node's disk for its majority too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
+async fn a_leader_whose_disk_hangs_waits_longer_while_the_others_are_no_majority() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let (node, behind) = (&cluster.nodes[leader], (leader + 1) % 3);
@@ -101,9 +101,11 @@ async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
     let vote = || node.core.raft.metrics().borrow_watched().vote;
     let before = vote();
     node.disk_hangs.store(true, Ordering::Relaxed);
-    // A hand-over would begin after 600 ms, and the process would end after 3 s.
-    tokio::time::sleep(Duration::from_secs(4)).await;
-    assert_eq!((vote(), node.ended.lock().unwrap().clone()), (before, None));
+    // The hand-over begins after 4.8 s. With a majority of current followers it would begin after 0.6 s.
+    let start = Instant::now();
+    until("the leader hands over", || (vote() != before).then_some(())).await;
+    assert!(start.elapsed() > Duration::from_secs(4), "{:?}", start.elapsed());
+    assert_eq!(*node.ended.lock().unwrap(), None);
     for n in (0..3).filter(|n| *n != behind) {
         cluster.nodes[n].stop().await;
     }
