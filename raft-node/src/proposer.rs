@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use crate::clock::Clock;
 use crate::gathering::Batching;
-use crate::large_commands::LargeCommands;
+use crate::large_commands::{LargeCommands, LargePermit};
 use crate::metrics::ProposalMetrics;
 use crate::state_machine::{AppliedState, Raft};
 use crate::tasks::spawn_critical;
@@ -77,6 +77,7 @@ struct QueuedCommand {
     answer: Answer,
     /// The command's share of `QUEUE_BYTES_MAX`.
     permit: OwnedSemaphorePermit,
+    large: Option<LargePermit>,
 }
 
 type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
@@ -135,14 +136,14 @@ impl Proposer {
 
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
-        if command.len() <= BATCH_BYTES_MAX {
-            return self.enqueue(command, deadline).await;
+        let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
+        let mut large = None;
+        if command.len() > BATCH_BYTES_MAX {
+            large = Box::pin(self.large.acquire(size, deadline)).await;
+            if large.is_none() {
+                return self.failed(ProposeError::Overloaded);
+            }
         }
-        let paced = Box::pin(self.large.pace(deadline, self.enqueue(command, deadline))).await;
-        paced.unwrap_or_else(|| self.failed(ProposeError::Overloaded))
-    }
-
-    async fn enqueue(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         let (answer, outcome) = oneshot::channel();
         let stage = Arc::new(AtomicU8::new(QUEUED));
         let applied_before = self.applied.borrow().index();
@@ -150,7 +151,6 @@ impl Proposer {
         if self.flow.lock().is_overloaded(now) {
             return self.failed(ProposeError::Overloaded);
         }
-        let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
         let Ok(room) = self.bytes.clone().try_acquire_many_owned(size) else {
             return self.failed(ProposeError::Overloaded);
         };
@@ -169,6 +169,7 @@ impl Proposer {
             stage: stage.clone(),
             answer,
             permit: room,
+            large,
         };
         match queue.try_send(waiting) {
             Ok(()) => {}
@@ -354,6 +355,7 @@ impl<S: StateStore> Batcher<S> {
                     stage: waiting.stage,
                     answer: waiting.answer,
                     _permit: waiting.permit,
+                    _large: waiting.large,
                 });
             }
             if commands.len() >= BATCH_COMMANDS_MAX || bytes >= BATCH_BYTES_MAX {
@@ -388,6 +390,7 @@ struct Proposed {
     answer: Answer,
     /// Released when the entry's proposal has succeeded or failed.
     _permit: OwnedSemaphorePermit,
+    _large: Option<LargePermit>,
 }
 
 /// Proposes the entry and sends each caller its result. Returns whether the entry was committed.
