@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
-use quorate_state_machine::query::{StateProgress, progress};
-use quorate_state_machine::version::JOURNAL;
+use quorate_state_machine::engine::query::{StateProgress, progress};
+use quorate_state_machine::engine::version::JOURNAL;
 use quorate_state_machine::{Epoch, Revision};
 
 use crate::folder::IndexDirectory;

@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::time::Instant;
 
-use quorate_state_machine::search::{MessageId, Scope};
+use quorate_state_machine::chat::search::{MessageId, Scope};
 use quorate_state_machine::{RoomId, Seq};
 use tantivy::query::{Bm25StatisticsProvider, EnableScoring, PhraseQuery, Query, Scorer, TermQuery, Weight};
 use tantivy::schema::{Field, IndexRecordOption};

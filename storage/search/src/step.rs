@@ -6,8 +6,8 @@
 
 use std::ops::Range;
 
-use quorate_state_machine::query::StateProgress;
-use quorate_state_machine::search::{MessageId, TextChanges, first_kept, texts};
+use quorate_state_machine::chat::search::{MessageId, TextChanges, first_kept, texts};
+use quorate_state_machine::engine::query::StateProgress;
 use quorate_state_machine::{Revision, RoomId, Seq};
 use serde::{Deserialize, Serialize};
 

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use quorate_state_machine::contents::{Content, Digest};
+use quorate_state_machine::chat::contents::{Content, Digest};
 use sha2::{Digest as _, Sha256};
 
 use super::{BLOCK_BYTES, FileDir, stored_checksum};

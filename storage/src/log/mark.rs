@@ -17,7 +17,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use bincode::{Decode, Encode};
-use quorate_state_machine::codec::{self, Kind};
+use quorate_state_machine::engine::codec::{self, Kind};
 
 use super::record::{seal, unseal};
 use super::{LogId, Vote};

@@ -11,7 +11,7 @@
 //! three times.
 
 use bytes::Bytes;
-use quorate_state_machine::codec::{self, Kind};
+use quorate_state_machine::engine::codec::{self, Kind};
 
 use super::{LogId, Record, Vote};
 

@@ -1,7 +1,7 @@
 //! The stored form of [`Applied`]: a value with kind and version, under a key that is reserved for the store.
 
 use quorate_state_machine::Fatal;
-use quorate_state_machine::codec::{self, Kind};
+use quorate_state_machine::engine::codec::{self, Kind};
 
 use super::{Applied, RESERVED_SPACE};
 

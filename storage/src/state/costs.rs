@@ -3,10 +3,11 @@
 //!
 //! Cost is measured as the number of keys that RocksDB compares on the test's thread.
 
+use quorate_state_machine::feeds::journal;
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EntryMeta, Envelope, ListThreads, Memory,
     Mentions, NewMessage, Overlay, Query, RaiseVersion, RoomKind, SendMessages, Seq, SpaceId, TypedQuery, VERSION_MAX,
-    apply, journal, purges, query,
+    apply, purges, query,
 };
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};

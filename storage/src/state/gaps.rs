@@ -12,7 +12,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use quorate_state_machine::Change;
-use quorate_state_machine::view::successor;
+use quorate_state_machine::engine::view::successor;
 
 use super::deleted::KeyRange;
 

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use quorate_state_machine::view::Visitor;
+use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::{Change, Fatal, View};
 
 use super::hash::StateHash;

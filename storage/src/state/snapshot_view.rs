@@ -3,7 +3,7 @@
 //! Data in memory is read directly. Reads from a file run as blocking work (`block_in_place`), because a node has only one or
 //! two runtime threads and a disk may be slow. Scans skip the [gaps](super::gaps) that deleted rows leave.
 
-use quorate_state_machine::view::{Visitor, successor};
+use quorate_state_machine::engine::view::{Visitor, successor};
 use quorate_state_machine::{Fatal, View};
 use rocksdb::perf::{PerfContext, PerfMetric};
 use rocksdb::{DB, DBPinnableSlice, ReadOptions, ReadTier, Snapshot};

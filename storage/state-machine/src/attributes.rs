@@ -6,7 +6,7 @@ mod canonical;
 #[cfg(test)]
 mod tests;
 
-use crate::command::Command;
+use crate::engine::command::Command;
 
 impl Command {
     /// Converts JSON to the canonical form that commands carry: keys sorted, no white space. Returns `None` if the

@@ -3,7 +3,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::codec::Since;
+use crate::engine::codec::Since;
 use crate::ids::{FencingToken, Revision, RoomId, Seq, UserId};
 
 /// A user's role in the whole store. Tags are never reused.
@@ -153,7 +153,7 @@ pub struct Message {
     pub mentions: Since<4, Option<String>>,
     /// The running total of the room's messages that count as unread, up to and including this one.
     pub count: Since<4, u64>,
-    /// The attached files in packed form. See [`crate::files::unpack`].
+    /// The attached files in packed form. See [`crate::chat::files::unpack`].
     pub files: Since<4, Vec<u8>>,
 }
 

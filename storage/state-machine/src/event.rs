@@ -4,10 +4,12 @@
 use bincode::{Decode, Encode};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::changes::ChangeKind;
-use crate::consumers::Queue;
+use crate::bus::consumers::Queue;
+use crate::feeds::changes::ChangeKind;
+use crate::feeds::journal::Touched;
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash};
-use crate::journal::Touched;
+#[doc(hidden)]
+pub use crate::released::event_names::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Event {
@@ -173,7 +175,7 @@ pub enum Topic {
     /// A hook was created, changed, paused or deleted.
     Hooks,
     /// The change feed has a change of this kind in the given room, or anywhere if the room is `None`. See
-    /// [`crate::changes::Follower`].
+    /// [`crate::feeds::changes::Follower`].
     Changes(Option<RoomId>, ChangeKind),
     /// A revision was created whose number has this remainder modulo `WAKE_INTERVAL_REVISIONS`. This wakes followers of the feed
     /// periodically.

@@ -4,8 +4,9 @@
 //! A malformed value is a `BadRequest`. A value that is too long is `TooLarge` for content (text, attributes) and
 //! `BadRequest` for a label.
 
-use crate::command::Patch;
-use crate::files::FileId;
+use crate::chat::files::FileId;
+use crate::engine::command::Patch;
+use crate::engine::rejection::{Code, Rejection};
 use crate::limits::{
     ATTRIBUTES_BYTES_MAX, AVATAR_BYTES_MAX, DEVICE_BYTES_MAX, DISPLAY_NAME_BYTES_MAX, EMAIL_BYTES_MAX,
     ISSUER_BYTES_MAX, KEY_BYTES_MAX, KIND_BYTES_MAX, LOCK_DATA_BYTES_MAX, LOCK_OWNER_BYTES_MAX, LOCK_TTL_MS_MAX,
@@ -13,7 +14,6 @@ use crate::limits::{
     SESSION_TTL_MS_MIN, SUBJECT_BYTES_MAX, TEXT_BYTES_MAX, TIME_MS_MAX, TITLE_BYTES_MAX,
 };
 use crate::names;
-use crate::rejection::{Code, Rejection};
 
 fn bad(detail: impl Into<String>) -> Rejection {
     Rejection::new(Code::BadRequest, detail)

@@ -1,137 +1,92 @@
 //! The rules of Quorate: users, rooms, members, messages, sessions and locks, as pure functions over a key-value view.
 //!
 //! This crate uses no disk, network, clock, randomness or async. Every replica runs it over the same commands in the
-//! same order, so all replicas hold the same bytes. Start reading at [`mod@apply`] (commands) and [`mod@query`]
-//! (reads), then [`keys`] (the layout of the state).
+//! same order, so all replicas hold the same bytes. Start reading at [`engine`], which applies commands and answers
+//! queries. The rules themselves are in [`accounts`], [`chat`], [`moderation`], [`feeds`] and [`bus`]. The other
+//! modules hold the types, limits and validation that all of them use.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-pub mod apply;
+pub mod accounts;
 mod attributes;
-pub mod audit;
-pub mod bans;
-pub mod blocks;
-pub mod changes;
-pub mod codec;
-pub mod command;
-pub mod consumers;
-pub mod contents;
-pub mod direct;
-pub mod directory;
-pub mod edits;
-pub mod elections;
+pub mod bus;
+pub mod chat;
+pub mod engine;
 pub mod entity;
 pub mod event;
+pub mod feeds;
 pub mod fields;
-pub mod files;
-pub mod history;
-pub mod hooks;
-pub mod identities;
 pub mod ids;
-pub mod incoming;
-pub mod invitations;
-pub mod journal;
-pub mod keys;
 pub mod limits;
-pub mod locks;
-pub mod members;
-pub mod memory;
-pub mod mentions;
-pub mod messages;
+pub mod moderation;
 pub mod names;
-pub mod new_life;
-pub mod new_password;
-pub mod news;
-pub mod overview;
-pub mod own;
-pub mod pins;
 pub mod planted;
-pub mod purges;
-pub mod push;
-pub mod query;
-pub mod reactions;
-mod read;
-pub mod receipts;
-pub mod records;
-mod refusal;
-pub mod rejection;
-pub mod reports;
-pub mod retention;
-pub mod rooms;
-mod row_cache;
-mod rows;
-pub mod search;
-pub mod services;
-pub mod sessions;
-pub mod stream;
-pub mod threads;
-mod ttl;
-pub mod txn;
-pub mod user_data;
-pub mod users;
-pub mod version;
-pub mod view;
+mod released;
 
-pub use apply::timers::Tick;
-pub use apply::{Outcome, TypedCommand, apply};
-pub use audit::{KeepAudit, NoteAudit};
-pub use bans::{BanUser, ListBans, NewBan};
-pub use blocks::{BlockUser, ListBlocked};
-pub use command::{
+pub use accounts::blocks::{BlockUser, ListBlocked};
+pub use accounts::identities::{Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity};
+pub use accounts::password_reset::{AllowPassword, CheckPasswordToken, SetPassword};
+pub use accounts::sessions::{CreateSession, EndOneSession, EndSession, ListSessions, OpenSession, Session};
+pub use accounts::user_data::{GetData, ListData, PutData};
+pub use accounts::users::{
+    CreateUser, DeleteUser, FindUsers, GetPasswordHash, GetUser, ListUsers, Me, NewUser, UpdateUser, WhoAmI,
+};
+pub use bus::elections::{Candidate, DeleteCandidate, Election, GetElection, Leader, PutCandidate};
+pub use bus::locks::{
+    AbandonLock, AcquireLock, BreakLock, DropWaiters, FullLock, GetFullLock, GetLock, GetWait, ListFullLocks,
+    ListLocks, LockBroken, LockMode, ReleaseLock, RenewLock, ShareLock,
+};
+pub use bus::records::{DeleteRecord, GetRecord, ListRecords, PutRecord, Record};
+pub use bus::services::{
+    DeleteInstance, GetService, Health, Instance, ListServices, PutInstance, Service, ServiceCount,
+};
+pub use bus::ttl::Ttl;
+pub use bus::txn::{Condition, Subject, Transact, Transacted};
+pub use chat::direct::OpenDirect;
+pub use chat::directory::FindRooms;
+pub use chat::edits::{EditMessage, ListRevisions, RedactMessage};
+pub use chat::files::{AddFile, CheckUpload, FileId, GetFile, SweepFiles};
+pub use chat::history::{GetMessage, GetPage, Page, PageBounds, PageSink, StoredPage};
+pub use chat::invitations::{Invitation, Invite, ListInvitations, ListInvited};
+pub use chat::members::{ListMembers, MuteRoom, PutMember, RemoveMember};
+pub use chat::mentions::Mentions;
+pub use chat::messages::{NewMessage, SendMessages};
+pub use chat::pins::{ListPins, PinMessage, Pinned};
+pub use chat::reactions::{ListReactions, React, Reaction, Reactor};
+pub use chat::receipts::{GetStatus, GetUnread, ListReceipts, PutReceipts, Receipt, Unread};
+pub use chat::rooms::{CreateRoom, DeleteRoom, GetRoom, ListRooms, UpdateRoom};
+pub use chat::threads::{GetThread, ListThreads, ReadThread, Thread};
+pub use engine::apply::timers::Tick;
+pub use engine::apply::{Outcome, TypedCommand, apply};
+pub use engine::command::{
     Caller, Command, Conditions, EntryMeta, Envelope, Idempotency, IfLock, IfMatchAny, PackedEntry, WaiterNode,
 };
-pub use direct::OpenDirect;
-pub use directory::FindRooms;
-pub use edits::{EditMessage, ListRevisions, RedactMessage};
-pub use elections::{Candidate, DeleteCandidate, Election, GetElection, Leader, PutCandidate};
+pub use engine::memory::{Memory, MemoryView, state_hash};
+pub use engine::new_epoch::NewEpoch;
+pub use engine::query::{AnyQuery, GetPosition, ListPage, PendingQuery, Query, QueryResult, TypedQuery, query};
+pub use engine::rejection::{Code, Fatal, Rejection};
+pub use engine::row_cache::RowCache;
+pub use engine::version::{RaiseVersion, VERSION_MAX, VERSION_MIN};
+pub use engine::view::{Change, Overlay, View};
 pub use entity::{
     Join, Lock, LockHolder, LockWait, LockWaiter, Member, Message, MessageRef, MessageRevision, Retention, Role, Room,
     RoomKind, User, UserRole,
 };
 pub use event::{Event, EventBody, FieldValue, Topic};
-pub use files::{AddFile, CheckUpload, FileId, GetFile, SweepFiles};
-pub use history::{GetMessage, GetPage, Page, PageBounds, PageSink, StoredPage};
-pub use identities::{Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity};
+pub use feeds::audit::{KeepAudit, NoteAudit};
+pub use feeds::journal::{KeepPlace, TrimJournal};
+pub use feeds::overview::{Activity, GetSummaries, GetSummary, ListActivity, ListMemberships, Memberships, Summary};
+pub use feeds::private_events::PrivateEvent;
+pub use feeds::stream::{GetChanges, RoomChange, RoomChangeBody, RoomChanges, RoomCursor};
+pub use feeds::user_feed::{
+    Audience, FeedEvent, FeedEventBody, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, JournalSteps, Recipients,
+};
 pub use ids::{
     Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, SpaceId, TokenHash, UserId, WaiterId,
 };
-pub use invitations::{Invitation, Invite, ListInvitations, ListInvited};
-pub use journal::{KeepPlace, TrimJournal};
-pub use locks::{
-    AbandonLock, AcquireLock, BreakLock, DropWaiters, FullLock, GetFullLock, GetLock, GetWait, ListFullLocks,
-    ListLocks, LockBroken, LockMode, ReleaseLock, RenewLock, ShareLock,
-};
-pub use members::{ListMembers, MuteRoom, PutMember, RemoveMember};
-pub use memory::{Memory, MemoryView, state_hash};
-pub use mentions::Mentions;
-pub use messages::{NewMessage, SendMessages};
-pub use new_life::NewEpoch;
-pub use new_password::{AllowPassword, CheckPasswordToken, SetPassword};
-pub use news::{
-    Audience, FeedEvent, FeedEventBody, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, JournalSteps, Recipients,
-};
-pub use overview::{Activity, GetSummaries, GetSummary, ListActivity, ListMemberships, Memberships, Summary};
-pub use own::PrivateEvent;
-pub use pins::{ListPins, PinMessage, Pinned};
-pub use purges::{AdvanceRedactions, ListRedactions, RedactAllOf};
-pub use query::{AnyQuery, GetPosition, ListPage, PendingQuery, Query, QueryResult, TypedQuery, query};
-pub use reactions::{ListReactions, React, Reaction, Reactor};
-pub use receipts::{GetStatus, GetUnread, ListReceipts, PutReceipts, Receipt, Unread};
-pub use records::{DeleteRecord, GetRecord, ListRecords, PutRecord, Record};
-pub use rejection::{Code, Fatal, Rejection};
-pub use reports::{CloseReport, ListReports, ReportMessage};
-pub use retention::{RetentionPatch, TrimRoom};
-pub use rooms::{CreateRoom, DeleteRoom, GetRoom, ListRooms, UpdateRoom};
-pub use row_cache::RowCache;
-pub use services::{DeleteInstance, GetService, Health, Instance, ListServices, PutInstance, Service, ServiceCount};
-pub use sessions::{CreateSession, EndOneSession, EndSession, ListSessions, OpenSession, Session};
-pub use stream::{GetChanges, RoomChange, RoomChangeBody, RoomChanges, RoomCursor};
-pub use threads::{GetThread, ListThreads, ReadThread, Thread};
-pub use ttl::Ttl;
-pub use txn::{Condition, Subject, Transact, Transacted};
-pub use user_data::{GetData, ListData, PutData};
-pub use users::{
-    CreateUser, DeleteUser, FindUsers, GetPasswordHash, GetUser, ListUsers, Me, NewUser, UpdateUser, WhoAmI,
-};
-pub use version::{RaiseVersion, VERSION_MAX, VERSION_MIN};
-pub use view::{Change, Overlay, View};
+pub use moderation::bans::{BanUser, ListBans, NewBan};
+pub use moderation::bulk_redactions::{AdvanceRedactions, ListRedactions, RedactAllOf};
+pub use moderation::reports::{CloseReport, ListReports, ReportMessage};
+pub use moderation::retention::{RetentionPatch, TrimRoom};
+#[doc(hidden)]
+pub use released::*;

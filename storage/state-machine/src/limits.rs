@@ -1,5 +1,8 @@
 //! The limits of the API contract, with their reasons. The API checks them first, and apply checks them again.
 
+#[doc(hidden)]
+pub use crate::released::limits_names::*;
+
 /// The maximum length of the names of users, rooms and locks, in bytes of UTF-8.
 pub const NAME_BYTES_MAX: usize = 128;
 /// The maximum size of a message's text: 64 KiB, so that a page of 500 stays below 32 MiB.

@@ -2,8 +2,8 @@
 
 use unicode_normalization::is_nfc;
 
+use crate::engine::rejection::{Code, Rejection};
 use crate::limits::NAME_BYTES_MAX;
-use crate::rejection::{Code, Rejection};
 
 /// The administrator's name, which no user can take. Root is not stored and is never a member of a room.
 pub const ROOT: &str = "root";

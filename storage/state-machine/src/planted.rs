@@ -17,7 +17,7 @@
 //! | `token-reset-on-restart` | a fencing token is derived from how long the leader has led, not from the revision | `locks`, `Clock::stamp` |
 //! | `expiry-by-local-clock` | expiry uses the leader's wall clock instead of the replicated clock | `apply` |
 
-use crate::keys::{KeyGroup, at};
+use crate::engine::keys::{KeyGroup, at};
 
 /// A bug that can be planted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

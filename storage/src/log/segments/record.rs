@@ -14,7 +14,7 @@
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use quorate_state_machine::codec::{self, Kind};
+use quorate_state_machine::engine::codec::{self, Kind};
 
 use crate::log::{LogId, LogState, Record, Vote};
 

@@ -1,8 +1,8 @@
 //! Tests the limits that take a lot of data to reach.
 
-use quorate_state_machine::apply::{Deleted, Response};
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::command::Patch;
+use quorate_state_machine::engine::apply::{Deleted, Response};
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX,
 };

@@ -1,12 +1,12 @@
 //! Script verbs for records, services, elections and transactions. Also tests what scripts cannot show: limits, which
 //! watchers are woken, the stored clock, and a restore.
 
-use quorate_state_machine::apply::Response;
-use quorate_state_machine::changes::ChangeKind;
-use quorate_state_machine::elections::CANDIDATES_MAX;
-use quorate_state_machine::keys::Key;
-use quorate_state_machine::query::{StateProgress, progress};
-use quorate_state_machine::services::INSTANCES_MAX;
+use quorate_state_machine::bus::elections::CANDIDATES_MAX;
+use quorate_state_machine::bus::services::INSTANCES_MAX;
+use quorate_state_machine::engine::apply::Response;
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::engine::query::{StateProgress, progress};
+use quorate_state_machine::feeds::changes::ChangeKind;
 use quorate_state_machine::{
     BreakLock, Caller, Code, Command, Condition, DeleteCandidate, DeleteInstance, DeleteRecord, Election, EntryMeta,
     GetElection, GetFullLock, GetRecord, GetService, Health, Instance, ListFullLocks, ListRecords, ListServices,
@@ -15,7 +15,7 @@ use quorate_state_machine::{
 };
 
 use crate::line::Part;
-use crate::new_life::begin_new_epoch;
+use crate::new_epoch::begin_new_epoch;
 use crate::scripts::{envelope, word};
 use crate::show::{self, optional, quoted, token};
 use crate::world::{World, root};

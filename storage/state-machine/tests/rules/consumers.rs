@@ -4,20 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use quorate_state_machine::apply::Response;
-use quorate_state_machine::changes::{ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, Start};
-use quorate_state_machine::consumers::{
+use quorate_state_machine::bus::consumers::{
     ATTEMPTS_DEFAULT, DEAD_MAX, DeleteQueue, Delivery, DeliveryId, DeliveryState, GetQueue, ListDeliveries, ListQueues,
     Nack, PENDING_MAX, Peek, Peeked, PutGroup, Queue, QueueInfo, QueueKind, Requeue, Runner, SettleDeliveries,
     TakeDeliveries, Taken,
 };
-use quorate_state_machine::hooks::{Endpoint, ListRunningHooks, PauseHook, Paused, PutHook};
-use quorate_state_machine::incoming::{AddIncoming, DeleteIncoming, FindIncoming, ListIncoming};
-use quorate_state_machine::journal::sort_key;
+use quorate_state_machine::bus::hooks::{Endpoint, ListRunningHooks, PauseHook, Paused, PutHook};
+use quorate_state_machine::bus::incoming::{AddIncoming, DeleteIncoming, FindIncoming, ListIncoming};
+use quorate_state_machine::engine::apply::Response;
+use quorate_state_machine::feeds::changes::{
+    ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, Start,
+};
+use quorate_state_machine::feeds::journal::sort_key;
 use quorate_state_machine::{Caller, Command, EntryMeta, Envelope, Revision, RoomChangeBody, RoomId, TokenHash};
 
 use crate::line::Part;
-use crate::new_life::begin_new_epoch;
+use crate::new_epoch::begin_new_epoch;
 use crate::scripts::{commands, word};
 use crate::show;
 use crate::world::{World, root, send_text};

@@ -2,13 +2,13 @@
 
 use std::cell::Cell;
 
-use quorate_state_machine::apply::{Response, Swept};
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::consumers::{Peek, Peeked, Queue, Taken};
-use quorate_state_machine::keys::Key;
-use quorate_state_machine::records::{ListRecords, PutRecord};
-use quorate_state_machine::rejection::Fatal;
-use quorate_state_machine::view::{Change, Visitor};
+use quorate_state_machine::bus::consumers::{Peek, Peeked, Queue, Taken};
+use quorate_state_machine::bus::records::{ListRecords, PutRecord};
+use quorate_state_machine::engine::apply::{Response, Swept};
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::engine::rejection::Fatal;
+use quorate_state_machine::engine::view::{Change, Visitor};
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateRoom, CreateUser, EditMessage, EntryMeta, Envelope, Epoch, GetChanges, GetPage,
     MemoryView, NewMessage, Overlay, Page, Position, Query, RaiseVersion, RedactMessage, Rejection, Revision,

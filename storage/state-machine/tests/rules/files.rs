@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use quorate_state_machine::apply::{Response, Swept};
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::contents::{self, Content, Digest};
-use quorate_state_machine::files::{File, LinkKey, UNREFERENCED_TTL_MS};
+use quorate_state_machine::chat::contents::{self, Content, Digest};
+use quorate_state_machine::chat::files::{File, LinkKey, UNREFERENCED_TTL_MS};
+use quorate_state_machine::engine::apply::{Response, Swept};
+use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
     AddFile, Caller, Code, Command, CreateRoom, DeleteRoom, EntryMeta, Envelope, FileId, GetFile, NewEpoch, NewMessage,
     RaiseVersion, Revision, RoomKind, SendMessages, SpaceId, SweepFiles, VERSION_MAX,

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use quorate_state_machine::changes::{ChangeKind, ChangeSelector, GetFollowerTopics, ListChanges, Start};
-use quorate_state_machine::consumers::Queue;
+use quorate_state_machine::bus::consumers::Queue;
+use quorate_state_machine::feeds::changes::{ChangeKind, ChangeSelector, GetFollowerTopics, ListChanges, Start};
 use quorate_state_machine::{Caller, EntryMeta, Outcome, Topic};
 
 use crate::recorded;

@@ -4,7 +4,7 @@
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-use quorate_state_machine::codec::Kind;
+use quorate_state_machine::engine::codec::Kind;
 use quorate_state_machine::{Envelope, MemoryView, Outcome, PackedEntry};
 
 use crate::scripts::{assert_same, diff_against_file, run, unhex};

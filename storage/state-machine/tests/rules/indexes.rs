@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use quorate_state_machine::changes::{ChangeKind, ChangeSelector, Item, ListChanges, Start};
-use quorate_state_machine::consumers::Taken;
-use quorate_state_machine::keys::{Key, at};
+use quorate_state_machine::bus::consumers::Taken;
+use quorate_state_machine::engine::keys::{Key, at};
+use quorate_state_machine::feeds::changes::{ChangeKind, ChangeSelector, Item, ListChanges, Start};
 use quorate_state_machine::{Caller, EntryMeta, GetSummary};
 
 use crate::bus::{count, run, store_status};

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use quorate_state_machine::apply::{Deleted, LockHeld, Response, Swept};
-use quorate_state_machine::keys::{Expiring, Key, at};
+use quorate_state_machine::engine::apply::{Deleted, LockHeld, Response, Swept};
+use quorate_state_machine::engine::keys::{Expiring, Key, at};
+use quorate_state_machine::engine::query::progress;
 use quorate_state_machine::limits::{LOCK_WAITERS_LISTED_MAX, LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
-use quorate_state_machine::query::progress;
 use quorate_state_machine::{
     AbandonLock, AcquireLock, Caller, Code, Command, DropWaiters, EntryMeta, Envelope, FencingToken, ListLocks, Lock,
     LockId, RaiseVersion, ReleaseLock, RenewLock, Revision, RunId, SpaceId, Tick, VERSION_MAX, WaiterId, WaiterNode,

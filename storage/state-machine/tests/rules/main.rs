@@ -13,7 +13,7 @@ mod format_1;
 mod indexes;
 mod line;
 mod locks;
-mod new_life;
+mod new_epoch;
 mod overlay;
 mod properties;
 mod push;

@@ -2,7 +2,7 @@
 //! same, and writing the overlay's changes to its base must give the model.
 
 use proptest::prelude::*;
-use quorate_state_machine::view::Pair;
+use quorate_state_machine::engine::view::Pair;
 use quorate_state_machine::{Change, Memory, Overlay, RowCache, View};
 
 #[derive(Debug, Clone)]

@@ -4,15 +4,16 @@
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
-use quorate_state_machine::apply::{Response, Sent, SentBatch};
-use quorate_state_machine::keys::{self, Key};
-use quorate_state_machine::version::VERSION_MAX;
+use quorate_state_machine::engine::apply::{Response, Sent, SentBatch};
+use quorate_state_machine::engine::keys::{self, Key};
+use quorate_state_machine::engine::version::VERSION_MAX;
+use quorate_state_machine::feeds::journal;
 use quorate_state_machine::{
     Caller, Code, Command, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch, Event, EventBody, FeedEvent,
     FeedEventBody, GetChanges, GetPosition, GetRoom, GetSummaries, ListMembers, ListMemberships, ListPage,
     ListRevisions, ListRooms, ListUsers, Memberships, MemoryView, Mentions, Message, Outcome, PackedEntry, Page,
     Position, PrivateEvent, RaiseVersion, Rejection, Revision, Room, RoomChange, RoomChangeBody, RoomChanges,
-    RoomCursor, RoomId, SendMessages, Seq, SpaceId, Summary, Tick, TrimJournal, Unread, UpdateUser, UserId, journal,
+    RoomCursor, RoomId, SendMessages, Seq, SpaceId, Summary, Tick, TrimJournal, Unread, UpdateUser, UserId,
 };
 
 use crate::random::{Entry, envelope, history, message_history};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_state_machine::push::{
+use quorate_state_machine::chat::push::{
     ClaimDue, DueRange, FindDue, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices,
     Notification, NotifyLevel, PushCursor, PushKey, PushSettings, PutDevice, PutNotifications, QuietHours, Target,
     WebPushKeys, has_devices,
@@ -10,7 +10,7 @@ use quorate_state_machine::push::{
 use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId, UserId};
 
 use crate::line::Part;
-use crate::new_life::begin_new_epoch;
+use crate::new_epoch::begin_new_epoch;
 use crate::scripts::{commands, word};
 use crate::show;
 use crate::world::{World, root};

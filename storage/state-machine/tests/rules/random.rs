@@ -3,8 +3,8 @@
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::command::{Idempotency, IfLock, Patch};
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::{Idempotency, IfLock, Patch};
 use quorate_state_machine::{
     AbandonLock, AcquireLock, Caller, Command, Conditions, CreateRoom, CreateSession, CreateUser, DeleteRoom,
     DeleteUser, DropWaiters, EditMessage, EndSession, EntryMeta, Envelope, FencingToken, Mentions, NewMessage,

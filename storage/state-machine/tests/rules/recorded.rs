@@ -15,9 +15,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+use quorate_state_machine::engine::view::Change;
 use quorate_state_machine::limits::{DEDUP_RECORDS_MAX, LOCKS_MAX};
 use quorate_state_machine::names::valid_name;
-use quorate_state_machine::view::Change;
 use quorate_state_machine::{
     Command, EntryMeta, Envelope, Memory, RaiseVersion, Rejection, VERSION_MAX, VERSION_MIN, fields, state_hash,
 };
@@ -31,8 +31,8 @@ const RELEASED: u32 = 4;
 const WHAT_TO_DO: &str = "
 The same log now produces a different state, so nodes of two builds would differ during an upgrade.
 - If you did not mean to change what is stored, undo it. Check limits, refusal texts and updated crates.
-- If you did, apply the new rule only from a new cluster version (storage/state-machine/src/version.rs), and leave the
-  older versions as they were.
+- If you did, apply the new rule only from a new cluster version (storage/state-machine/src/engine/version.rs), and
+  leave the older versions as they were.
 - For an unreleased cluster version, UPDATE_RECORDED=1 records the new hashes.";
 
 #[test]

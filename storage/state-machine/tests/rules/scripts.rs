@@ -6,15 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-use quorate_state_machine::apply::{LockWaiting, Response};
-use quorate_state_machine::audit::{
+use quorate_state_machine::engine::apply::{LockWaiting, Response};
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::{Idempotency, IfLock, IfMatchAny, Patch};
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::engine::query::progress;
+use quorate_state_machine::feeds::audit::{
     self, Actor, AuditAction, AuditDetail, AuditResult, INTERNAL_REQUEST_ID, Note, NoteActor, Origin,
 };
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::command::{Idempotency, IfLock, IfMatchAny, Patch};
-use quorate_state_machine::keys::Key;
-use quorate_state_machine::purges::{Sender, next_task};
-use quorate_state_machine::query::progress;
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::moderation::bulk_redactions::{Sender, next_task};
+use quorate_state_machine::moderation::retention;
 use quorate_state_machine::{
     AbandonLock, AcquireLock, AdvanceRedactions, AllowPassword, BanUser, BlockUser, Caller, CheckPasswordToken,
     CloseReport, Code, Command, Conditions, CreateRoom, CreateSession, CreateUser, DeleteRoom, DeleteUser, DropWaiters,
@@ -28,7 +30,6 @@ use quorate_state_machine::{
     RedactMessage, ReleaseLock, RemoveMember, RenewLock, ReportMessage, RetentionPatch, Revision, Role, RoomCursor,
     RoomId, RoomKind, RunId, SendMessages, Seq, SetPassword, ShareLock, SignInAs, SpaceId, Tick, TokenHash,
     TrimJournal, TrimRoom, UnlinkIdentity, UpdateRoom, UpdateUser, UserId, UserRole, WaiterId, WaiterNode, WhoAmI,
-    journal, retention,
 };
 
 use crate::files;

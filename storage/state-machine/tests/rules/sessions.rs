@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use quorate_state_machine::codec::{Kind, decode};
-use quorate_state_machine::keys::{Expiring, Key, at};
+use quorate_state_machine::engine::codec::{Kind, decode};
+use quorate_state_machine::engine::keys::{Expiring, Key, at};
 use quorate_state_machine::limits::{TICK_SWEPT_MAX, USER_SESSIONS_MAX};
 use quorate_state_machine::{
     Caller, Code, Command, CreateSession, DeleteUser, EntryMeta, Envelope, GetPosition, Outcome, RaiseVersion,

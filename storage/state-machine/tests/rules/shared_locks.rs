@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
-use quorate_state_machine::apply::{LockWaiting, Response};
-use quorate_state_machine::keys::Key;
-use quorate_state_machine::locks::{SHARERS_LISTED_MAX, SHARERS_MAX};
+use quorate_state_machine::bus::locks::{SHARERS_LISTED_MAX, SHARERS_MAX};
+use quorate_state_machine::engine::apply::{LockWaiting, Response};
+use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{
     Caller, Code, EntryMeta, FencingToken, FullLock, GetFullLock, GetWait, LockHolder, LockMode, LockWait, Revision,
     Topic,

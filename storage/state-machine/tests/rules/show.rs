@@ -2,16 +2,17 @@
 
 use std::fmt::Write;
 
-use quorate_state_machine::apply::{
+use quorate_state_machine::chat::files::{File, unpack};
+use quorate_state_machine::chat::reactions::Reactions;
+use quorate_state_machine::engine::apply::{
     Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Response, Sent, SentBatch, SessionCreated, Swept,
     VersionRaised,
 };
-use quorate_state_machine::audit::Record;
-use quorate_state_machine::files::{File, unpack};
+use quorate_state_machine::feeds::audit::Record;
 use quorate_state_machine::{
     Event, EventBody, FeedEvent, FeedEventBody, FeedPage, FencingToken, ListPage, Lock, LockWait, Member, Message,
     MessageRevision, Outcome, PageBounds, Pinned, Position, QueryResult, Reaction, Rejection, Revision, Role, Room,
-    RoomChangeBody, RoomChanges, RoomKind, Seq, Summary, Thread, Topic, Unread, User, reactions::Reactions,
+    RoomChangeBody, RoomChanges, RoomKind, Seq, Summary, Thread, Topic, Unread, User,
 };
 
 use crate::{bus, consumers};

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 
 use proptest::prelude::*;
-use quorate_state_machine::apply::Response;
-use quorate_state_machine::keys::Key;
-use quorate_state_machine::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
+use quorate_state_machine::bus::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
+use quorate_state_machine::engine::apply::Response;
+use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{Code, EntryMeta, Envelope, Outcome, Transact};
 
 use crate::bus::{run, world};

@@ -2,10 +2,11 @@
 
 use proptest::strategy::Strategy;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use quorate_state_machine::feeds::journal;
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, FeedPage, GetFeed, GetFeedByRooms, GetPage,
     ListMemberships, Memory, Message, NewMessage, Outcome, Overlay, Page, PageBounds, Position, Query, QueryResult,
-    Revision, RoomId, RowCache, SendMessages, SpaceId, TypedQuery, UserId, apply, journal, query, state_hash,
+    Revision, RoomId, RowCache, SendMessages, SpaceId, TypedQuery, UserId, apply, query, state_hash,
 };
 
 #[derive(Debug, Clone, Default)]

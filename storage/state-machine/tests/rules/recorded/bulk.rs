@@ -1,8 +1,8 @@
 //! Generates the chapters that test row limits, which would be too large as files. The limits are literal numbers on
 //! purpose, so that changing a constant changes the hash.
 
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::command::Idempotency;
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::Idempotency;
 use quorate_state_machine::{
     AcquireLock, Command, CreateRoom, CreateSession, DeleteUser, EditMessage, EntryMeta, Envelope, NewMessage,
     PinMessage, React, RemoveMember, RoomKind, RunId, SendMessages, Seq, Tick, TokenHash, WaiterId, WaiterNode,

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate_state_machine::command::{Idempotency, Patch};
+use quorate_state_machine::engine::command::{Idempotency, Patch};
 use quorate_state_machine::{
     AcquireLock, Command, CreateRoom, CreateSession, CreateUser, EntryMeta, Envelope, NewMessage, RoomKind, RunId,
     SendMessages, Seq, TokenHash, UpdateUser, WaiterId, WaiterNode,

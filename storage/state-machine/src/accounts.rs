@@ -1,0 +1,9 @@
+//! Users and what belongs to each of them: sessions, external identities, password resets, private data and blocked
+//! users.
+
+pub mod blocks;
+pub mod identities;
+pub mod password_reset;
+pub mod sessions;
+pub mod user_data;
+pub mod users;

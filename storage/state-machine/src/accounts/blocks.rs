@@ -1,0 +1,189 @@
+//! Blocking. A blocked user cannot send direct messages to the user who blocked them, nor invite or mention that user.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MemberRow, RoomNameRow, Row};
+use crate::engine::version::MODERATION;
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::ids::{Revision, UserId};
+use crate::names;
+
+pub const BLOCKED_MAX: usize = 1000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct BlockedRow {
+    at_ms: u64,
+    rev: Revision,
+}
+
+/// Marks a user who has ever been blocked. Block checks are skipped for users without this row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct EverBlockedRow {}
+
+/// Blocks or unblocks a user for the caller.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BlockUser {
+    pub user: String,
+    pub blocked: bool,
+}
+
+impl Rules for BlockUser {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, user) = (context.read(), context.caller.id);
+        let ResolvedUser { id: other, name, .. } = read.require_user(&self.user)?;
+        let place = at::Blocked { user, other };
+        let now = read.row(place)?;
+        context.check_conditions(now.map(|block| block.rev))?;
+        if user == UserId::ROOT || user == other {
+            return Err(Refusal::CannotBlock { user: name }.into());
+        }
+        if now.is_some() == self.blocked {
+            return Ok(Applied::new(Changed));
+        }
+        if self.blocked {
+            if count(context, user)? >= BLOCKED_MAX {
+                let users_max = BLOCKED_MAX as u64;
+                return Err(Refusal::TooManyBlocked { users_max }.into());
+            }
+            let (at_ms, rev) = (context.wall_ms, context.rev);
+            context.put(place, &BlockedRow { at_ms, rev });
+            context.put(at::Shunned { user: other }, &EverBlockedRow {});
+        } else {
+            context.delete(place);
+        }
+        let blocked = self.blocked;
+        private_events::record(context, user, PrivateEvent::Blocked { user: name, blocked })?;
+        context.touch(Touched::Data { user });
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Counts the users that `user` has blocked. At the limit, it first removes the blocks of deleted users.
+fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, Fatal> {
+    let range = KeyGroup::of::<at::Blocked>(user).range(context.space);
+    let rows = context.state.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
+    let mut count = rows.len();
+    if count == BLOCKED_MAX {
+        for (key, _) in rows {
+            let blocked = at::Blocked::decode(&key)?;
+            if context.read().row(at::User { user: blocked.other })?.is_none() {
+                context.delete(blocked);
+                count -= 1;
+            }
+        }
+    }
+    Ok(count)
+}
+
+/// Refuses the caller if any of the named users has blocked them.
+pub(crate) fn check_all<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    names: &[String],
+) -> Result<(), Stop> {
+    if names.is_empty() || read.row(at::Shunned { user: who.id })?.is_none() {
+        return Ok(());
+    }
+    for name in names {
+        if let Some(named) = read.user_named(name)? {
+            check(read, who, &named)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the user `by` has blocked `sender`.
+pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId, by: UserId) -> Result<bool, Fatal> {
+    Ok(read.row(at::Shunned { user: sender })?.is_some()
+        && read
+            .row(at::Blocked {
+                user: by,
+                other: sender,
+            })?
+            .is_some())
+}
+
+/// Refuses the caller if the user `by` has blocked them. Admins are exempt.
+pub(crate) fn check<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    by: &ResolvedUser,
+) -> Result<(), Stop> {
+    match !who.is_admin() && is_blocked(read, who.id, by.id)? {
+        true => Err(Refusal::Blocked { user: by.name.clone() }.into()),
+        false => Ok(()),
+    }
+}
+
+/// Refuses a write to a direct room if the other member has blocked the caller.
+pub(crate) fn check_direct<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
+    if room.kind != RoomKind::Direct || read.row(at::Shunned { user: who.id })?.is_none() {
+        return Ok(());
+    }
+    let range = KeyGroup::of::<at::Member>(room.room).range(read.space);
+    for (key, value) in read.view.scan(&range.start, &range.end, false, 2)? {
+        let (at::Member { user, .. }, row) = (
+            RowKey::decode(&key)?,
+            MemberRow::from_bytes(&value).map_err(Fatal::from)?,
+        );
+        let named = ResolvedUser {
+            id: row.user,
+            name: user.to_owned(),
+            role: crate::entity::UserRole::User,
+        };
+        check(read, who, &named)?;
+    }
+    Ok(())
+}
+
+/// Lists the users that the caller has blocked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListBlocked;
+
+impl TypedQuery for ListBlocked {
+    type Answer = Vec<(String, u64)>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let range = KeyGroup::of::<at::Blocked>(who.id).range(read.space);
+        let rows = read.view.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
+        let blocked = rows.iter().map(|(key, value)| {
+            let user = read.row(at::User {
+                user: at::Blocked::decode(key)?.other,
+            })?;
+            let BlockedRow { at_ms, .. } = BlockedRow::from_bytes(value)?;
+            Ok(user.map(|row| (row.name, at_ms)))
+        });
+        Ok(blocked.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
+    }
+}

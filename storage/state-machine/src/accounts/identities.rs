@@ -1,0 +1,318 @@
+//! Users who sign in through an external system, such as an app with its own accounts or a company's login.
+//!
+//! The external system (the issuer) signs a token that identifies the user by a subject. A node verifies the token, and
+//! this module finds the user who has that identity. Users are matched by issuer and subject, never by name. The same
+//! name may belong to another user in this store, or the issuer may reassign it.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::sessions::{self, NewSession};
+use crate::accounts::users::{self, NewUser};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules, SessionCreated, timers};
+use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::ResolvedUser;
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::SessionRow;
+use crate::engine::version::IDENTITIES;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{TokenHash, UserId};
+use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
+use crate::{fields, names};
+
+/// The user who has an identity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct IdentityRow {
+    user: UserId,
+}
+
+/// Marks that a user has an identity. All data is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct UserIdentityRow {}
+
+/// A user's identity at an external issuer.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Identity {
+    pub issuer: String,
+    pub subject: String,
+}
+
+/// The separator between issuer and subject in a key. Neither of them can contain control characters.
+const SEPARATOR: char = '\n';
+
+impl Identity {
+    pub fn check(&self) -> Result<(), Rejection> {
+        fields::issuer(&self.issuer)?;
+        fields::subject(&self.subject)
+    }
+
+    fn name(&self) -> String {
+        format!("{}{SEPARATOR}{}", self.issuer, self.subject)
+    }
+
+    fn of_name(name: &str) -> Result<Self, Fatal> {
+        let parts = name.split_once(SEPARATOR);
+        let (issuer, subject) = parts.ok_or_else(|| Fatal::Corrupt(format!("malformed identity {name:?}")))?;
+        Ok(Self {
+            issuer: issuer.to_owned(),
+            subject: subject.to_owned(),
+        })
+    }
+}
+
+/// Signs in the user who has an identity. The node proposes it as root after verifying the issuer's token.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SignInAs {
+    pub identity: Identity,
+    /// The user to create if the identity is unknown. A name that is taken gets a numeric suffix. If `None`, an unknown
+    /// identity is refused.
+    pub new: Option<NewUser>,
+    pub token: TokenHash,
+    pub device: Option<String>,
+    /// The session's lifetime, on the replicated clock.
+    pub ttl_ms: u64,
+}
+
+impl Rules for SignInAs {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: IDENTITIES,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.identity.check()?;
+        self.new.as_ref().map_or(Ok(()), NewUser::check)?;
+        fields::optional(&self.device, fields::device)?;
+        fields::session_ttl_ms(self.ttl_ms)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::SignIn.into());
+        }
+        let user = match (owner(context, &self.identity)?, self.new) {
+            (Some(user), _) => user,
+            (None, None) => return Err(Refusal::UnknownIdentity.into()),
+            (None, Some(new)) => {
+                let name = free_name(context, &new.user)?;
+                let user = users::create_external(context, NewUser { user: name, ..new });
+                link(context, user.id, &self.identity)?;
+                user
+            }
+        };
+        let session = NewSession {
+            token: self.token,
+            device: self.device,
+            ttl_ms: self.ttl_ms,
+        };
+        sessions::begin(context, user, session)
+    }
+}
+
+/// Extends a session after the issuer has confirmed its user again. Never shortens it. Root only, like [`SignInAs`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ProlongSession {
+    pub identity: Identity,
+    pub token: TokenHash,
+    /// The session's new lifetime from now, on the replicated clock.
+    pub ttl_ms: u64,
+}
+
+impl Rules for ProlongSession {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: IDENTITIES,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.identity.check()?;
+        fields::session_ttl_ms(self.ttl_ms)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::SignIn.into());
+        }
+        context.check_conditions(None)?;
+        let token = self.token;
+        let session: Option<SessionRow> = context.read().row(at::Session { token })?;
+        let now_ms = context.now_ms();
+        let session = session.filter(|session| session.expires_ms > now_ms);
+        let session = session.ok_or(Refusal::NoSession)?;
+        let owner = owner(context, &self.identity)?.filter(|owner| owner.id == session.user);
+        let ResolvedUser { id: user, name, .. } = owner.ok_or(Refusal::OtherIdentity)?;
+        let expires_ms = session.expires_ms.max(now_ms.saturating_add(self.ttl_ms));
+        if expires_ms > session.expires_ms {
+            let what = Expiring::Session(user, session.began);
+            timers::unset(context, session.expires_ms, what);
+            timers::set(context, expires_ms, what)?;
+            context.put(at::Session { token }, &SessionRow { expires_ms, ..session });
+            context.touch(Touched::Session { user });
+        }
+        Ok(Applied::new(SessionCreated {
+            user: name,
+            expires_at_ms: context.wall_ms.saturating_add(expires_ms - now_ms),
+        }))
+    }
+}
+
+/// Links an identity to an existing user, who can then sign in through the issuer. For that user and for admins.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LinkIdentity {
+    pub user: String,
+    pub identity: Identity,
+    /// Whether the node has verified that the caller owns the identity. Only admins may link one without proof.
+    pub proven: bool,
+}
+
+impl Rules for LinkIdentity {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: IDENTITIES,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        self.identity.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (user, row) = users::authorize(context, &self.user)?;
+        if !self.proven && !context.caller.is_admin() {
+            return Err(PrivilegedAction::LinkUnprovenIdentity.into());
+        }
+        context.check_conditions(Some(row.rev))?;
+        match owner(context, &self.identity)? {
+            Some(owner) if owner.id == user => {}
+            Some(_) => return Err(Refusal::IdentityTaken.into()),
+            None => link(context, user, &self.identity)?,
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Unlinks an identity from a user. Existing sessions stay valid.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct UnlinkIdentity {
+    pub user: String,
+    pub identity: Identity,
+}
+
+impl Rules for UnlinkIdentity {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: IDENTITIES,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        self.identity.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let (user, row) = users::authorize(context, &self.user)?;
+        if owner(context, &self.identity)?.is_none_or(|owner| owner.id != user) {
+            return Err(Refusal::NoIdentity { user: row.name }.into());
+        }
+        context.check_conditions(Some(row.rev))?;
+        let name = &self.identity.name();
+        context.delete(at::Identity { name });
+        context.delete(at::UserIdentity { user, name });
+        context.touch(Touched::User { user });
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Lists the identities with which a user can sign in. For that user and for admins.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListIdentities {
+    pub user: String,
+}
+
+impl TypedQuery for ListIdentities {
+    type Answer = Vec<Identity>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Identity>, Stop> {
+        let ResolvedUser { id, name, .. } = read.require_user(&self.user)?;
+        if !who.is_admin() && who.id != id {
+            return Err(Refusal::OnlySelfOrAdmin { user: name }.into());
+        }
+        Ok(identities_of(read.view, read.space, id)?)
+    }
+}
+
+/// Releases the identities of a user who is being deleted.
+pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    for identity in identities_of(context.state, context.space, user)? {
+        context.delete(at::Identity { name: &identity.name() });
+    }
+    Ok(())
+}
+
+// ---- Helpers ----
+
+fn owner<V: View>(context: &Context<'_, V>, identity: &Identity) -> Result<Option<ResolvedUser>, Fatal> {
+    let read = context.read();
+    let Some(IdentityRow { user: id }) = read.row(at::Identity { name: &identity.name() })? else {
+        return Ok(None);
+    };
+    let row = read.user(id)?;
+    let (name, role) = (row.name, row.role.0);
+    Ok(Some(ResolvedUser { id, name, role }))
+}
+
+fn identities_of<V: View + ?Sized>(view: &V, space: crate::ids::SpaceId, user: UserId) -> Result<Vec<Identity>, Fatal> {
+    let range = KeyGroup::of::<at::UserIdentity>(user).range(space);
+    let rows = view.scan(&range.start, &range.end, false, USER_IDENTITIES_MAX)?;
+    let decoded = rows
+        .iter()
+        .map(|(key, _)| Identity::of_name(at::UserIdentity::decode(key)?.name));
+    decoded.collect()
+}
+
+fn link<V: View>(context: &mut Context<'_, V>, user: UserId, identity: &Identity) -> Result<(), Stop> {
+    if identities_of(context.state, context.space, user)?.len() == USER_IDENTITIES_MAX {
+        let identities_max = USER_IDENTITIES_MAX as u64;
+        return Err(Refusal::TooManyIdentities { identities_max }.into());
+    }
+    let name = &identity.name();
+    context.put(at::Identity { name }, &IdentityRow { user });
+    context.put(at::UserIdentity { user, name }, &UserIdentityRow {});
+    context.touch(Touched::User { user });
+    Ok(())
+}
+
+/// The maximum number of names to try for a new user.
+const NAMES_TRIED_MAX: u64 = 100;
+
+/// Returns `wanted` if that name is free. Otherwise appends a number, counting up from the new user's id.
+fn free_name<V: View>(context: &Context<'_, V>, wanted: &str) -> Result<String, Stop> {
+    let next = context.system.next_user.0;
+    for tried in 0..NAMES_TRIED_MAX {
+        let end = match tried {
+            0 => String::new(),
+            _ => format!("-{}", next + tried - 1),
+        };
+        let kept = wanted.floor_char_boundary(NAME_BYTES_MAX - end.len());
+        let name = format!("{}{end}", &wanted[..kept]);
+        if name != names::ROOT && context.read().row(at::UserName { name: &name })?.is_none() {
+            return Ok(name);
+        }
+    }
+    let user = wanted.to_owned();
+    Err(Refusal::UserExists { user }.into())
+}

@@ -1,0 +1,158 @@
+//! Password reset, for a user who has lost their password or never had one. An admin requests a token and gives it to
+//! the user, who can set a password with it once.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::sessions::{self, KeepSession};
+use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated};
+use crate::engine::keys::at;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{Reader, ResolvedUser};
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::PASSWORD_TOKENS;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{TokenHash, UserId};
+use crate::{fields, names};
+
+/// A user's password reset token. A new token replaces it, and any password change deletes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct PasswordTokenRow {
+    token: TokenHash,
+    /// The expiry time, on the replicated clock.
+    expires_ms: u64,
+}
+
+/// Stores a password reset token for the user. Admins only.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AllowPassword {
+    pub user: String,
+    pub token: TokenHash,
+    /// The token's lifetime, on the replicated clock.
+    pub ttl_ms: u64,
+}
+
+impl Rules for AllowPassword {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: PASSWORD_TOKENS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        fields::session_ttl_ms(self.ttl_ms)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        let ResolvedUser { id: user, name, .. } = context.read().require_user(&self.user)?;
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::AllowPassword.into());
+        }
+        context.check_conditions(Some(context.read().user(user)?.rev))?;
+        let row = PasswordTokenRow {
+            token: self.token,
+            expires_ms: context.now_ms().saturating_add(self.ttl_ms),
+        };
+        context.put(at::PasswordToken { user }, &row);
+        context.touch(Touched::User { user });
+        Ok(Applied::new(SessionCreated {
+            user: name,
+            expires_at_ms: context.wall_ms.saturating_add(self.ttl_ms),
+        }))
+    }
+}
+
+/// Sets a user's password with a reset token, and ends all of the user's sessions. Root only: the node proposes it with
+/// the token from the request.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SetPassword {
+    pub user: String,
+    pub token: TokenHash,
+    pub password_hash: String,
+}
+
+impl Rules for SetPassword {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: PASSWORD_TOKENS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        fields::password_hash(&self.password_hash)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::SignIn.into());
+        }
+        let found = token_owner(&context.read(), &self.user, self.token, context.now_ms())?;
+        let user = found.ok_or(Refusal::WrongPasswordToken)?;
+        context.check_conditions(None)?;
+        let mut row = context.read().user(user)?;
+        row.password_hash = Some(self.password_hash);
+        row.rev = context.rev;
+        context.put(at::User { user }, &row);
+        context.touch(Touched::User { user });
+        delete_token(context, user)?;
+        sessions::end_all(context, user, KeepSession::None)?;
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Deletes the user's password reset token, if there is one.
+pub(crate) fn delete_token<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let place = at::PasswordToken { user };
+    if context.read().row(place)?.is_some() {
+        context.delete(place);
+        context.touch(Touched::User { user });
+    }
+    Ok(())
+}
+
+/// Checks whether [`SetPassword`] would succeed. A node asks this before it computes the expensive password hash. Root
+/// only.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CheckPasswordToken {
+    pub user: String,
+    pub token: TokenHash,
+}
+
+impl TypedQuery for CheckPasswordToken {
+    type Answer = bool;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<bool, Stop> {
+        if !who.is_root() {
+            return Err(PrivilegedAction::ReadCredentials.into());
+        }
+        Ok(token_owner(read, &self.user, self.token, system.elapsed_ms)?.is_some())
+    }
+}
+
+/// Returns the user's id if the reset token is valid. An unknown user gives the same result as a wrong token, so that
+/// callers cannot find out which users exist.
+fn token_owner<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    name: &str,
+    token: TokenHash,
+    now_ms: u64,
+) -> Result<Option<UserId>, Fatal> {
+    let Some(ResolvedUser { id: user, .. }) = read.user_named(name)? else {
+        return Ok(None);
+    };
+    let row = read.row(at::PasswordToken { user })?;
+    Ok(row
+        .filter(|row| row.token == token && row.expires_ms > now_ms)
+        .map(|_| user))
+}

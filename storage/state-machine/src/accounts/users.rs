@@ -1,0 +1,689 @@
+//! User accounts. Admins and root create them, and users may change or delete their own.
+//!
+//! The name `root` counts as taken. A deleted user's name can be reused by a new user, who gets a new id and inherits
+//! nothing: memberships are deleted with the old user, and client ids and idempotency keys are looked up by id. A
+//! deleted user's messages keep the sender's name. Sessions end when their user is deleted or the password changes.
+//!
+//! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::sessions::{self, KeepSession};
+use crate::accounts::{identities, password_reset};
+use crate::chat::{files, invitations, members, push};
+use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
+use crate::engine::codec::Since;
+use crate::engine::command::Patch;
+use crate::engine::keys;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
+use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, StoredResult, UserNameRow, UserRoomRow, UserRow};
+use crate::engine::version::{LAST_OWNER_LISTS_ROOMS, ROLES_AND_RENAMES, VERSION_FIRST};
+use crate::engine::view::View;
+use crate::entity::{RoomKind, User, UserRole};
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, UserId};
+use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
+use crate::{attributes, fields, names};
+
+/// The maximum number of rooms that a refusal names. It is bounded because an idempotency record stores the refusal for
+/// a day.
+const ROOMS_NAMED_MAX: usize = 20;
+
+/// The maximum number of former names per user. It is bounded because nobody else can take them.
+const FORMER_NAMES_MAX: usize = 20;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct CreateUser {
+    pub user: String,
+    pub display_name: Option<String>,
+    pub email: Option<String>,
+    /// An argon2id hash in PHC form; the password itself never enters the log.
+    pub password_hash: Option<String>,
+    /// A JSON object as text.
+    pub attributes: Option<String>,
+}
+
+impl Rules for CreateUser {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        fields::optional(&self.display_name, fields::display_name)?;
+        fields::optional(&self.email, fields::email)?;
+        fields::optional(&self.password_hash, fields::password_hash)?;
+        fields::make_canonical(&mut self.attributes)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
+        create(context, self)
+    }
+}
+
+impl Idempotent for CreateUser {
+    fn to_record(user: &User, _now_ms: u64) -> StoredResult {
+        StoredResult::UserCreated {
+            id: user.id,
+            rev: user.rev,
+            at_ms: user.created_at_ms,
+        }
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<User, Stop> {
+        let StoredResult::UserCreated { id, rev, at_ms } = kept else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        Ok(User {
+            user: self.user.clone(),
+            id,
+            display_name: self.display_name.as_ref().unwrap_or(&self.user).clone(),
+            email: self.email.clone(),
+            attributes: self.attributes.clone(),
+            created_at_ms: at_ms,
+            rev,
+            role: Since(UserRole::User),
+            avatar: Since(None),
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub struct UpdateUser {
+    pub user: String,
+    pub display_name: Patch<String>,
+    pub email: Patch<String>,
+    pub password_hash: Patch<String>,
+    /// A merge patch for the attributes: `Set` holds a JSON object as text that is merged in.
+    pub attributes: Patch<String>,
+    /// Only admins may change the role.
+    pub role: Since<4, Option<UserRole>>,
+    /// A new name for the user.
+    pub name: Since<4, Option<String>>,
+    pub avatar: Since<4, Patch<String>>,
+}
+
+impl Rules for UpdateUser {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        // A rename rewrites all of the user's memberships.
+        long: true,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        fields::optional(&self.name.0, |name| names::check("user", name))?;
+        fields::patched(&self.display_name, fields::display_name)?;
+        fields::patched(&self.email, fields::email)?;
+        fields::patched(&self.password_hash, fields::password_hash)?;
+        fields::patched(&self.avatar.0, fields::avatar_or_file)?;
+        fields::make_canonical_patch(&mut self.attributes)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
+        update(context, self)
+    }
+}
+
+impl Idempotent for UpdateUser {
+    fn to_record(user: &User, _now_ms: u64) -> StoredResult {
+        StoredResult::UserUpdated {
+            id: user.id,
+            rev: user.rev,
+        }
+    }
+
+    /// Answers a retry with the user's current state, because the original answer is not stored.
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<User, Stop> {
+        let StoredResult::UserUpdated { id, rev } = kept else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        match now.read().row(at::User { user: id })? {
+            Some(row) => Ok(UserRow::entity(row, id)),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::User,
+                rev,
+            }
+            .into()),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteUser {
+    pub user: String,
+}
+
+impl Rules for DeleteUser {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        delete(context, &self.user)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetUser {
+    pub user: String,
+}
+
+impl TypedQuery for GetUser {
+    type Answer = User;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<User, Stop> {
+        let ResolvedUser { id, .. } = read.require_user(&self.user)?;
+        Ok(render(read.user(id)?, id, who))
+    }
+}
+
+/// Lists all users, ordered by name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListUsers {
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl TypedQuery for ListUsers {
+    type Answer = ListPage<User>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<User>, Stop> {
+        let after = self
+            .after
+            .as_deref()
+            .map(|name| at::UserName { name }.encode(read.space));
+        let user = |_: &[u8], value: &[u8]| {
+            let UserNameRow { user: id, former, .. } = UserNameRow::from_bytes(value)?;
+            if former.0 {
+                return Ok(None);
+            }
+            Ok(Some(render(read.user(id)?, id, who)))
+        };
+        let users = list(read, KeyGroup::all::<at::UserName>(), after, self.limit, user, |last| {
+            last.user.clone()
+        })?;
+        Ok(users)
+    }
+}
+
+/// Looks up users by name or by id. Skips unknown users and duplicates.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FindUsers {
+    pub names: Vec<String>,
+    pub ids: Vec<UserId>,
+}
+
+impl TypedQuery for FindUsers {
+    type Answer = Vec<User>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        if self.names.len() + self.ids.len() > USER_LOOKUP_MAX {
+            let detail = format!("at most {USER_LOOKUP_MAX} users can be looked up at once");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        self.names.iter().try_for_each(|name| names::check("name", name))
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<User>, Stop> {
+        let mut users: Vec<User> = Vec::new();
+        let mut ids = Vec::with_capacity(self.names.len() + self.ids.len());
+        for name in &self.names {
+            ids.extend(read.user_named(name)?.map(|user| user.id));
+        }
+        ids.extend(&self.ids);
+        for id in ids {
+            if users.iter().all(|user| user.id != id)
+                && let Some(row) = read.row(at::User { user: id })?
+            {
+                users.push(render(row, id, who));
+            }
+        }
+        Ok(users)
+    }
+}
+
+/// Renders a user for the caller. Only that user and admins see the e-mail address.
+fn render(row: UserRow, id: UserId, who: &AuthenticatedCaller) -> User {
+    let mut user = row.entity(id);
+    if !who.is_admin() && who.id != id {
+        user.email = None;
+    }
+    user
+}
+
+/// The identity of the caller.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Me {
+    /// A user's name, or `root`.
+    pub user: String,
+    pub id: UserId,
+    /// The session of the current request.
+    pub session: Option<Revision>,
+    pub role: UserRole,
+}
+
+/// Asks who the caller is, which a client cannot tell from a session token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WhoAmI;
+
+impl TypedQuery for WhoAmI {
+    type Answer = Me;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { who, .. }: &QueryContext<'_>) -> Result<Me, Stop> {
+        Ok(Me {
+            user: who.name.clone(),
+            id: who.id,
+            session: who.session.map(|(_, began)| began),
+            role: if who.is_root() { UserRole::Admin } else { who.role },
+        })
+    }
+}
+
+/// Reads a user's password hash for a sign-in. The answer is `None` both for an unknown user and for a user without a
+/// password. Root only: the node asks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetPasswordHash {
+    pub user: String,
+}
+
+impl TypedQuery for GetPasswordHash {
+    type Answer = Option<String>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<String>, Stop> {
+        if !who.is_root() {
+            return Err(PrivilegedAction::ReadCredentials.into());
+        }
+        match read.user_named(&self.user)? {
+            Some(user) => Ok(read.user(user.id)?.password_hash),
+            None => Ok(None),
+        }
+    }
+}
+
+// ---- Helpers ----
+
+fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<Applied<User>, Stop> {
+    let CreateUser {
+        user: name,
+        display_name,
+        email,
+        password_hash,
+        attributes,
+    } = command;
+    if !context.caller.is_admin() {
+        return Err(PrivilegedAction::CreateUser.into());
+    }
+    let existing = context.read().user_named(&name)?;
+    let existing_rev = existing
+        .as_ref()
+        .map(|user| context.read().user(user.id))
+        .transpose()?
+        .map(|row| row.rev);
+    context.check_conditions(existing_rev)?;
+    if existing.is_some() || name == names::ROOT {
+        return Err(Refusal::UserExists { user: name }.into());
+    }
+
+    let row = UserRow {
+        display_name: display_name.unwrap_or_else(|| name.clone()),
+        name,
+        email,
+        password_hash,
+        attributes,
+        created_at_ms: context.wall_ms,
+        rev: context.rev,
+        role: Since(UserRole::User),
+        avatar: Since(None),
+    };
+    let id = add(context, &row);
+    Ok(Applied::new(row.entity(id)))
+}
+
+fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> UserId {
+    let id = context.system.next_user;
+    context.system.next_user = UserId(id.0 + 1);
+    put_name(context, id, row);
+    context.put(at::User { user: id }, row);
+    context.touch(Touched::User { user: id });
+    id
+}
+
+/// The profile of a user who is created at their first sign-in through an external identity provider.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub struct NewUser {
+    pub user: String,
+    pub display_name: Option<String>,
+    pub avatar: Option<String>,
+}
+
+impl NewUser {
+    pub(crate) fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        fields::optional(&self.display_name, fields::display_name)?;
+        fields::optional(&self.avatar, fields::avatar)
+    }
+}
+
+/// Creates a user without a password. The name must not be taken.
+pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser) -> ResolvedUser {
+    let NewUser {
+        user: name,
+        display_name,
+        avatar,
+    } = new;
+    let row = UserRow {
+        display_name: display_name.unwrap_or_else(|| name.clone()),
+        name,
+        email: None,
+        password_hash: None,
+        attributes: None,
+        created_at_ms: context.wall_ms,
+        rev: context.rev,
+        role: Since(UserRole::User),
+        avatar: Since(avatar),
+    };
+    let id = add(context, &row);
+    let (name, role) = (row.name, row.role.0);
+    ResolvedUser { id, name, role }
+}
+
+fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<Applied<User>, Stop> {
+    let UpdateUser {
+        user: name,
+        display_name,
+        email,
+        password_hash,
+        attributes,
+        role: Since(role),
+        name: Since(new_name),
+        avatar: Since(avatar),
+    } = command;
+    let (needed, version) = (ROLES_AND_RENAMES, context.version);
+    if version < needed && (role.is_some() || new_name.is_some() || avatar != Patch::Keep) {
+        return Err(Refusal::VersionTooLow { needed, version }.into());
+    }
+    let (id, before) = authorize(context, &name)?;
+    let role = role.filter(|role| *role != before.role.0);
+    if role.is_some() && !context.caller.is_admin() {
+        return Err(PrivilegedAction::GiveRoles.into());
+    }
+    context.check_conditions(Some(before.rev))?;
+    let mut row = before.clone();
+    if let Some(name) = new_name {
+        if before.display_name == before.name {
+            row.display_name.clone_from(&name);
+        }
+        row.name = name;
+    }
+    match display_name {
+        Patch::Keep => {}
+        Patch::Remove => row.display_name.clone_from(&row.name),
+        Patch::Set(value) => row.display_name = value,
+    }
+    patch(&mut row.email, email);
+    patch(&mut row.avatar.0, avatar);
+    // Removing the password always ends the user's sessions, even those of a user who never had a password.
+    let locked_out = version >= ROLES_AND_RENAMES && password_hash == Patch::Remove;
+    patch(&mut row.password_hash, password_hash);
+    if let Some(role) = role {
+        set_role(context, id, &before, role)?;
+        row.role = Since(role);
+    }
+    if row.name != before.name {
+        rename(context, id, &before.name, &row.name)?;
+    }
+    patch_attributes(&mut row.attributes, attributes)?;
+    files::change_avatar(context, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
+    if row != before {
+        row.rev = context.rev;
+        if row.name != before.name || row.role != before.role {
+            put_name(context, id, &row);
+        }
+        context.put(at::User { user: id }, &row);
+        context.touch(Touched::User { user: id });
+    }
+    if locked_out || row.password_hash != before.password_hash {
+        password_reset::delete_token(context, id)?;
+        sessions::end_all(context, id, KeepSession::Own)?;
+    }
+    Ok(Applied::new(row.entity(id)))
+}
+
+fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, role: UserRole) -> Result<(), Stop> {
+    check_not_last_admin(context, now)?;
+    match role {
+        UserRole::Admin => context.put(at::Admin { user }, &AdminRow {}),
+        UserRole::User | UserRole::Service => context.delete(at::Admin { user }),
+    }
+    Ok(())
+}
+
+/// Writes the row that maps the user's current name to their id and role.
+fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) {
+    let UserRow { name, role, .. } = row;
+    let former = Since(false);
+    let named = UserNameRow {
+        user,
+        role: *role,
+        former,
+    };
+    context.put(at::UserName { name }, &named);
+}
+
+/// Renames a user. The calling code must write the user's own row and the row for the new name.
+fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &str) -> Result<(), Stop> {
+    let taken = context.read().user_named(to)?;
+    if to == names::ROOT || taken.as_ref().is_some_and(|taken| taken.id != user) {
+        return Err(Refusal::UserExists { user: to.to_owned() }.into());
+    }
+    // The user is taking back one of their former names.
+    if taken.is_some() {
+        context.delete(at::FormerName { user, name: to });
+    }
+    let range = KeyGroup::of::<at::FormerName>(user).range(context.space);
+    let former = context.state.scan(&range.start, &range.end, false, FORMER_NAMES_MAX)?;
+    if former.len() == FORMER_NAMES_MAX {
+        let (user, names_max) = (from.to_owned(), FORMER_NAMES_MAX as u64);
+        return Err(Refusal::TooManyNames { user, names_max }.into());
+    }
+    context.put(at::FormerName { user, name: from }, &FormerNameRow {});
+    let named = UserNameRow {
+        user,
+        role: Since(UserRole::User),
+        former: Since(true),
+    };
+    context.put(at::UserName { name: from }, &named);
+    for (_, room) in memberships(context, user, from)? {
+        members::rename(context, room.room, from, to)?;
+    }
+    Ok(())
+}
+
+/// Returns the rooms that the user is in. Refuses if there are more than one command may write to.
+fn memberships<V: View>(
+    context: &Context<'_, V>,
+    user: UserId,
+    name: &str,
+) -> Result<Vec<(String, RoomNameRow)>, Stop> {
+    let range = KeyGroup::of::<at::UserRoom>(user).range(context.space);
+    let index = context
+        .state
+        .scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
+    if index.len() > MEMBERSHIPS_ENDED_MAX {
+        let rooms_max = MEMBERSHIPS_ENDED_MAX as u64;
+        let user = name.to_owned();
+        return Err(Refusal::InTooManyRooms { user, rooms_max }.into());
+    }
+    let mut rooms = Vec::with_capacity(index.len());
+    for (key, value) in index {
+        let at::UserRoom { room: name, .. } = RowKey::decode(&key)?;
+        let UserRoomRow { room } = UserRoomRow::from_bytes(&value).map_err(Fatal::from)?;
+        // A very large room that was deleted may have left this row behind.
+        if let Some(found) = context.read().room_named(name)?.filter(|found| found.room == room) {
+            rooms.push((name.to_owned(), found));
+        }
+    }
+    Ok(rooms)
+}
+
+/// Refuses to remove the last admin. Root may do so, because it can appoint another one.
+fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
+    if context.caller.is_root() || user.role.0 != UserRole::Admin {
+        return Ok(());
+    }
+    let range = KeyGroup::all::<at::Admin>().range(context.space);
+    match context.state.scan(&range.start, &range.end, false, 2)?.len() {
+        2 => Ok(()),
+        _ => Err(Refusal::LastAdmin {
+            user: user.name.clone(),
+        }
+        .into()),
+    }
+}
+
+/// Deletes the user and ends their memberships and sessions. Refuses (409) if the user is the last owner of a room that
+/// is not direct, or is in more rooms than one command may write to.
+fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
+    let (id, row) = authorize(context, name)?;
+    context.check_conditions(Some(row.rev))?;
+    check_not_last_admin(context, &row)?;
+    let name = row.name.as_str();
+    let mut owned = Vec::new();
+    for (room_name, RoomNameRow { room, kind, .. }) in memberships(context, id, name)? {
+        // A direct room remains with one member, even if the deleted user was its only owner.
+        let may_be_last = kind == RoomKind::Direct;
+        match members::end_membership(context, room, &room_name, name, may_be_last) {
+            Err(Stop::Refused(Refusal::LastOwner { room, .. })) if context.version >= LAST_OWNER_LISTS_ROOMS => {
+                owned.push(room);
+                continue;
+            }
+            ended => ended?,
+        }
+        context.emit_and_record(
+            room,
+            EventBody::Member {
+                user: name.to_owned(),
+                role: None,
+            },
+        )?;
+    }
+    if !owned.is_empty() {
+        let more = owned.len().saturating_sub(ROOMS_NAMED_MAX) as u64;
+        owned.truncate(ROOMS_NAMED_MAX);
+        let user = name.to_owned();
+        return Err(Refusal::LastOwnerOf {
+            user,
+            rooms: owned,
+            more,
+        }
+        .into());
+    }
+    context.delete_group(&KeyGroup::of::<at::UserRoom>(id));
+    let former = KeyGroup::of::<at::FormerName>(id).range(context.space);
+    for (key, _) in context
+        .state
+        .scan(&former.start, &former.end, false, FORMER_NAMES_MAX)?
+    {
+        context.delete(at::UserName {
+            name: at::FormerName::decode(&key)?.name,
+        });
+    }
+    push::remove_of_user(context, id)?;
+    sessions::end_all(context, id, KeepSession::None)?;
+    files::change_avatar(context, row.avatar.0.as_deref(), None)?;
+    invitations::delete_for_user(context, id)?;
+    identities::delete_for_user(context, id)?;
+    for group in keys::of_user(id) {
+        context.delete_if_any(&group)?;
+    }
+    context.delete(at::UserName { name });
+    context.delete(at::User { user: id });
+    context.touch(Touched::User { user: id });
+    Ok(Applied::new(Deleted))
+}
+
+/// Returns the named user, if the caller is that user or an admin.
+pub(crate) fn authorize<V: View>(context: &Context<'_, V>, name: &str) -> Result<(UserId, UserRow), Stop> {
+    let ResolvedUser { id, .. } = context.read().require_user(name)?;
+    if !context.caller.is_admin() && context.caller.id != id {
+        return Err(Refusal::OnlySelfOrAdmin { user: name.to_owned() }.into());
+    }
+    Ok((id, context.read().user(id)?))
+}
+
+pub(crate) fn patch<T>(field: &mut Option<T>, patch: Patch<T>) {
+    match patch {
+        Patch::Keep => {}
+        Patch::Remove => *field = None,
+        Patch::Set(value) => *field = Some(value),
+    }
+}
+
+/// Merges a patch into the attributes. Refuses (422) if the result is too large, although the patch alone was not.
+pub(crate) fn patch_attributes(field: &mut Option<String>, patch: Patch<String>) -> Result<(), Stop> {
+    match patch {
+        Patch::Keep => {}
+        Patch::Remove => *field = None,
+        Patch::Set(patch) => {
+            // Both texts were canonical when they were stored or checked.
+            let merged = attributes::merge(field.as_deref(), &patch).map_err(Fatal::Corrupt)?;
+            if merged.len() > ATTRIBUTES_BYTES_MAX {
+                let (bytes, bytes_max) = (merged.len() as u64, ATTRIBUTES_BYTES_MAX as u64);
+                return Err(Refusal::AttributesTooLarge { bytes, bytes_max }.into());
+            }
+            *field = Some(merged);
+        }
+    }
+    Ok(())
+}

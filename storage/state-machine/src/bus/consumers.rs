@@ -1,0 +1,318 @@
+//! Consumer groups, and the queue that they share with hooks (docs/adr/0022-queues-over-the-journal.md).
+//!
+//! A queue does not copy changes. It is a cursor in the [change feed](crate::feeds::changes), plus a `window` of the
+//! unacknowledged changes before that cursor. Sending a message therefore does no work for any queue. `deliveries` has
+//! the commands that take and settle changes, and `dead` handles the changes that failed too often.
+
+mod dead;
+mod deliveries;
+mod queries;
+mod refusal;
+mod window;
+
+use std::ops::RangeInclusive;
+
+use bincode::{Decode, Encode};
+
+pub use self::dead::{DEAD_MAX, DeadRow, Requeue, Requeued};
+pub(crate) use self::deliveries::TAKE_SCAN_MAX;
+pub use self::deliveries::{DELIVERIES_MAX, Peek, Peeked, SettleDeliveries, TakeDeliveries, Taken};
+pub use self::queries::{DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, QueueInfo};
+pub use self::refusal::QueueRefusal;
+pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
+use crate::bus::hooks::{self, Hook};
+use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{Row, StoredResult};
+use crate::engine::version::BUS;
+use crate::engine::view::{Overlay, View};
+use crate::event::Topic;
+use crate::feeds::changes::{ChangeSelector, Filter, Start};
+use crate::feeds::journal::{self, Touched};
+use crate::ids::{Position, Revision, SpaceId};
+use crate::names;
+
+/// The maximum number of consumer groups in a store, and separately of hooks. Further ones are refused.
+pub const QUEUES_MAX: usize = 1000;
+pub const VISIBILITY_MS: RangeInclusive<u64> = 100..=3_600_000;
+pub const VISIBILITY_MS_DEFAULT: u64 = 30_000;
+pub const ATTEMPTS: RangeInclusive<u32> = 1..=1000;
+pub const ATTEMPTS_DEFAULT: u32 = 10;
+
+/// The kind of a queue. The discriminants are stored in keys, so they must not change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum QueueKind {
+    Group = 0,
+    Hook = 1,
+}
+
+impl QueueKind {
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            QueueKind::Group => "group",
+            QueueKind::Hook => "hook",
+        }
+    }
+}
+
+/// Identifies a consumer group or a hook by its name.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Queue {
+    pub kind: QueueKind,
+    pub name: String,
+}
+
+impl Queue {
+    pub fn group(name: impl Into<String>) -> Self {
+        let (kind, name) = (QueueKind::Group, name.into());
+        Self { kind, name }
+    }
+
+    pub fn hook(name: impl Into<String>) -> Self {
+        let (kind, name) = (QueueKind::Hook, name.into());
+        Self { kind, name }
+    }
+
+    pub(crate) fn check(&self) -> Result<(), Rejection> {
+        names::check(self.kind.as_str(), &self.name)
+    }
+
+    pub(crate) fn key(&self) -> at::Queue<'_> {
+        at::Queue {
+            kind: self.kind as u32,
+            name: &self.name,
+        }
+    }
+
+    /// Returns the queue if the caller may manage it. Admins and services manage all queues, and other users only their
+    /// own hooks.
+    pub(crate) fn find<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+    ) -> Result<QueueRow, Stop> {
+        if self.kind == QueueKind::Group {
+            who.check_bus()?;
+        }
+        let row = read.row(self.key())?;
+        let row = row.ok_or_else(|| QueueRefusal::NoQueue { queue: self.clone() })?;
+        if !row.is_managed_by(who) {
+            who.check_bus()?;
+        }
+        Ok(row)
+    }
+}
+
+/// The settings of a queue, which rarely change.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct QueueRow {
+    /// The revision that created the queue. A later queue with the same name has a different id.
+    pub(crate) id: Revision,
+    pub(crate) rev: Revision,
+    pub(crate) filter: Filter,
+    pub(crate) visibility_ms: u64,
+    pub(crate) attempts_max: u32,
+    pub(crate) hook: Option<Hook>,
+}
+
+impl QueueRow {
+    pub(crate) fn is_managed_by(&self, who: &AuthenticatedCaller) -> bool {
+        who.may_use_bus() || self.hook.as_ref().is_some_and(|hook| hook.maker == who.id)
+    }
+}
+
+/// Creates a consumer group, or replaces its settings. For admins and services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutGroup {
+    pub group: String,
+    /// Where the group starts reading. If `None`, a new group starts now and an existing group keeps its position.
+    pub position: Option<Start>,
+    pub wanted: ChangeSelector,
+    pub visibility_ms: u64,
+    pub attempts_max: u32,
+}
+
+impl Rules for PutGroup {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("group", &self.group)?;
+        check_range("visibility_ms", self.visibility_ms, VISIBILITY_MS)?;
+        check_range("attempts_max", self.attempts_max, ATTEMPTS)?;
+        self.wanted.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<QueueInfo>>, Stop> {
+        context.caller.check_bus()?;
+        let queue = Queue::group(self.group);
+        let row = QueueRow {
+            id: context.rev,
+            rev: context.rev,
+            filter: self.wanted.filter(&context.read())?,
+            visibility_ms: self.visibility_ms,
+            attempts_max: self.attempts_max,
+            hook: None,
+        };
+        put(context, &queue, row, self.position).map(Applied::new)
+    }
+}
+
+impl Idempotent for PutGroup {
+    fn to_record(_: &Box<QueueInfo>, _now_ms: u64) -> StoredResult {
+        StoredResult::Changed
+    }
+
+    fn replay<V: View>(&self, _kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<QueueInfo>, Stop> {
+        current_info(&Queue::group(&self.group), &now.read(), now.who)
+    }
+}
+
+/// Returns the queue's current settings and status.
+pub(crate) fn current_info<V: View + ?Sized>(
+    queue: &Queue,
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+) -> Result<Box<QueueInfo>, Stop> {
+    let (row, system) = (queue.find(read, who)?, read.system()?);
+    Ok(Box::new(QueueInfo::of(read, system.revision, &queue.name, row)?))
+}
+
+/// Stores a new queue, or new settings for an existing one.
+pub(crate) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    queue: &Queue,
+    mut row: QueueRow,
+    start: Option<Start>,
+) -> Result<Box<QueueInfo>, Stop> {
+    let old = context.read().row(queue.key())?;
+    context.check_conditions(old.as_ref().map(|old| old.rev))?;
+    let cursor = match start {
+        None | Some(Start::Now) => Position::after(context.system.epoch, context.space, context.rev),
+        Some(start) => {
+            let position = start.position(&context.read(), &context.system)?;
+            journal::check_cursor(context, position)?;
+            position
+        }
+    };
+    let mut window = match old {
+        Some(old) => {
+            row.id = old.id;
+            let rev = old.rev;
+            if start.is_none() && (QueueRow { rev, ..row.clone() }) == old {
+                let info = QueueInfo::of(&context.read(), context.system.revision, &queue.name, old)?;
+                return Ok(Box::new(info));
+            }
+            context.read().require(at::Window { queue: row.id })?
+        }
+        None if all(&context.read(), queue.kind)?.len() >= QUEUES_MAX => {
+            let (kind, queues_max) = (queue.kind, QUEUES_MAX as u64);
+            return Err(QueueRefusal::TooManyQueues { kind, queues_max }.into());
+        }
+        None => WindowRow::new(cursor),
+    };
+    match start {
+        Some(_) => window.move_to(cursor),
+        None => window.retain(|item| row.filter.matches(item)),
+    }
+    context.put(at::Window { queue: row.id }, &window);
+    save(context, queue, &row);
+    Ok(Box::new(QueueInfo::of(&context.read(), context.rev, &queue.name, row)?))
+}
+
+pub(crate) fn save<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) {
+    context.put(queue.key(), row);
+    notify_changed(context, queue);
+}
+
+/// Stores the queue's window and wakes the consumers that wait for deliveries. This takes no revision.
+fn save_window<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow, window: &WindowRow) {
+    context.put_invisible(at::Window { queue: row.id }, window);
+    context.wake(Topic::queue(queue));
+}
+
+fn notify_changed<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
+    context.touch(Touched::Queues);
+    context.wake(Topic::queue(queue));
+    if queue.kind == QueueKind::Hook {
+        context.wake(Topic::Hooks);
+    }
+}
+
+/// Returns all queues of one kind, ordered by name.
+pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>, kind: QueueKind) -> Result<Vec<(Queue, QueueRow)>, Fatal> {
+    let range = KeyGroup::of::<at::Queue>(kind as u32).range(read.space);
+    let pairs = read.view.scan(&range.start, &range.end, false, QUEUES_MAX)?;
+    let decoded = pairs.iter().map(|(key, value)| {
+        let name = at::Queue::decode(key)?.name.to_owned();
+        Ok((Queue { kind, name }, QueueRow::from_bytes(value)?))
+    });
+    decoded.collect()
+}
+
+/// Deletes a consumer group or a hook, with its pending changes and dead letters.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteQueue {
+    pub queue: Queue,
+}
+
+impl Rules for DeleteQueue {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.queue.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let row = self.queue.find(&context.read(), &context.caller)?;
+        context.check_conditions(Some(row.rev))?;
+        delete(context, &self.queue, &row)?;
+        Ok(Applied::new(Deleted))
+    }
+}
+
+fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<(), Fatal> {
+    context.delete(queue.key());
+    context.delete(at::Window { queue: row.id });
+    notify_changed(context, queue);
+    context.delete_if_any(&KeyGroup::of::<at::Dead>(row.id))
+}
+
+/// Prepares the queues for a new epoch after a restore. Ends all leases and pauses all hooks, so that a test copy of
+/// the store does not call real receivers.
+pub(crate) fn begin_new_epoch<V: View>(state: &mut Overlay<V>, space: SpaceId) -> Result<(), Fatal> {
+    for kind in [QueueKind::Group, QueueKind::Hook] {
+        for (queue, mut row) in all(&Reader { view: &*state, space }, kind)? {
+            let key = at::Window { queue: row.id };
+            let mut window = Reader { view: &*state, space }.require(key)?;
+            window.change_runner(None);
+            state.put(key.encode(space), window.to_bytes());
+            if let Some(hook) = &mut row.hook {
+                hook.paused = Some(hooks::Paused::Restored);
+                state.put(queue.key().encode(space), row.to_bytes());
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn check_range<T: PartialOrd + std::fmt::Display>(
+    what: &str,
+    value: T,
+    allowed: RangeInclusive<T>,
+) -> Result<(), Rejection> {
+    if allowed.contains(&value) {
+        return Ok(());
+    }
+    let detail = format!("{what} must be {} to {}, got {value}", allowed.start(), allowed.end());
+    Err(Rejection::new(Code::BadRequest, detail))
+}

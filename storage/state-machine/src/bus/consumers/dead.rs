@@ -1,0 +1,145 @@
+//! Dead letters: changes whose delivery has failed too often.
+
+use bincode::{Decode, Encode};
+
+use super::window::{Pending, WindowRow};
+use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_range};
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{Row, StoredResult};
+use crate::engine::version::BUS;
+use crate::engine::view::View;
+use crate::ids::{Position, Revision};
+
+/// The maximum number of dead letters per queue. At the limit, the oldest one is dropped.
+pub const DEAD_MAX: u64 = 10_000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeadRow {
+    pub(super) failed: Pending,
+}
+
+pub(super) fn key(queue: Revision, position: Position) -> at::Dead {
+    let (rev, index) = (position.revision, position.index);
+    at::Dead { queue, rev, index }
+}
+
+pub(super) fn add_dead_letters<V: View>(
+    context: &mut Context<'_, V>,
+    queue: Revision,
+    window: &mut WindowRow,
+    failed: Vec<Pending>,
+) -> Result<(), Fatal> {
+    for failed in failed {
+        let key = key(queue, failed.item.position);
+        // A group that was rewound can fail on the same change again.
+        window.counters.dead += u64::from(context.read().row(key)?.is_none());
+        context.put_invisible(key, &DeadRow { failed });
+    }
+    let over = window.counters.dead.saturating_sub(DEAD_MAX);
+    if over > 0 {
+        for dropped in oldest(context, queue, over as usize)? {
+            remove(context, queue, window, &dropped);
+            window.counters.dropped += 1;
+        }
+    }
+    Ok(())
+}
+
+fn oldest<V: View>(context: &Context<'_, V>, queue: Revision, limit: usize) -> Result<Vec<Pending>, Fatal> {
+    let range = KeyGroup::of::<at::Dead>(queue).range(context.space);
+    let pairs = context.state.scan(&range.start, &range.end, false, limit)?;
+    let decoded = pairs.iter().map(|(_, value)| Ok(DeadRow::from_bytes(value)?.failed));
+    decoded.collect()
+}
+
+fn remove<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut WindowRow, dead: &Pending) {
+    context.delete_invisible(key(queue, dead.item.position));
+    window.counters.dead -= 1;
+}
+
+/// Makes dead letters pending again and resets their attempts. For a hook, it can also repeat recent successful
+/// deliveries. Naming a change that is still pending ends the queue's retry delays. This takes no revision.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Requeue {
+    pub queue: Queue,
+    /// The changes to requeue. `None` means the oldest dead letters, as many as fit in the window.
+    pub positions: Option<Vec<Position>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Requeued {
+    pub requeued: u64,
+    /// The number of dead letters that remain.
+    pub left: u64,
+}
+
+impl Rules for Requeue {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let count = self.positions.as_ref().map_or(0, Vec::len);
+        check_range("the number of positions", count, 0..=DELIVERIES_MAX as usize)?;
+        self.queue.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Requeued>, Stop> {
+        let row = self.queue.find(&context.read(), &context.caller)?;
+        context.check_conditions(Some(row.rev))?;
+        let mut window = context.read().require(at::Window { queue: row.id })?;
+        let positions = match self.positions {
+            Some(positions) => positions,
+            None => {
+                let oldest = oldest(context, row.id, window.space().min(DELIVERIES_MAX as usize))?;
+                oldest.iter().map(|dead| dead.item.position).collect()
+            }
+        };
+        let mut requeued = 0;
+        for position in positions {
+            let is_it = |it: &&Pending| it.item.position == position;
+            let item = if let Some(DeadRow { failed }) = context.read().row(key(row.id, position))? {
+                remove(context, row.id, &mut window, &failed);
+                failed.item
+            } else if window.pending().any(|it| is_it(&it)) {
+                window.clear_retry_delays();
+                continue;
+            } else {
+                let delivered = window.delivered.iter().find(is_it);
+                delivered.ok_or(QueueRefusal::NoLetter { position })?.item
+            };
+            // The filter has changed since the delivery. The hook's creator may no longer have access to that room.
+            if !row.filter.matches(&item) {
+                window.counters.dropped += 1;
+                continue;
+            }
+            if window.space() == 0 {
+                let pending_max = PENDING_MAX as u64;
+                return Err(QueueRefusal::WindowFull { pending_max }.into());
+            }
+            window.insert(item, context.now_ms());
+            requeued += 1;
+        }
+        super::save_window(context, &self.queue, &row, &window);
+        let left = window.counters.dead;
+        Ok(Applied::new(Requeued { requeued, left }))
+    }
+}
+
+impl Idempotent for Requeue {
+    fn to_record(answer: &Requeued, _now_ms: u64) -> StoredResult {
+        StoredResult::Requeued(*answer)
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<Requeued, Stop> {
+        match kept {
+            StoredResult::Requeued(answer) => Ok(answer),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}

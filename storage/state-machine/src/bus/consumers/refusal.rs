@@ -1,0 +1,97 @@
+//! The refusals of consumer groups and hooks.
+
+use bincode::{Decode, Encode};
+
+use super::{Queue, QueueKind};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Stop};
+use crate::ids::Position;
+
+/// A refusal that concerns a queue or an incoming hook. Tags are never reused, and a variant's fields never change.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum QueueRefusal {
+    NoQueue {
+        queue: Queue,
+    },
+    TooManyQueues {
+        kind: QueueKind,
+        queues_max: u64,
+    },
+    TooManyOwnHooks {
+        hooks_max: u64,
+    },
+    ChangesGone {
+        position: Position,
+    },
+    NoLetter {
+        position: Position,
+    },
+    WindowFull {
+        pending_max: u64,
+    },
+    /// Only the leader takes and settles the deliveries of hooks.
+    NotTheRunner,
+    NoIncoming,
+    TooManyIncoming {
+        incoming_max: u64,
+    },
+    SenderIsStranger {
+        user: String,
+        room: String,
+    },
+    OwnersOnly {
+        room: String,
+    },
+}
+
+impl QueueRefusal {
+    pub(crate) fn code(&self) -> Code {
+        match self {
+            Self::NoQueue { .. } | Self::NoLetter { .. } | Self::NoIncoming => Code::NotFound,
+            Self::TooManyQueues { .. }
+            | Self::TooManyOwnHooks { .. }
+            | Self::TooManyIncoming { .. }
+            | Self::WindowFull { .. } => Code::Conflict,
+            Self::ChangesGone { .. } => Code::PositionExpired,
+            Self::NotTheRunner | Self::OwnersOnly { .. } => Code::Forbidden,
+            Self::SenderIsStranger { .. } => Code::Invalid,
+        }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        match self {
+            Self::NoQueue { queue } => format!("there is no {} \"{}\"", queue.kind.as_str(), queue.name),
+            Self::TooManyQueues { kind, queues_max } => {
+                format!(
+                    "a store can have at most {queues_max} {}s: delete one first",
+                    kind.as_str()
+                )
+            }
+            Self::TooManyOwnHooks { hooks_max } => {
+                format!("a room owner can have at most {hooks_max} hooks: delete one first")
+            }
+            Self::ChangesGone { position } => {
+                format!("the changes after position {position} are no longer stored: begin at \"start\"")
+            }
+            Self::NoLetter { position } => format!("no failed or recently delivered change has position {position}"),
+            Self::WindowFull { pending_max } => {
+                format!("{pending_max} deliveries are pending: try again when some are done")
+            }
+            Self::NotTheRunner => "only the current leader can send hook deliveries".to_owned(),
+            Self::OwnersOnly { room } => {
+                format!("only room owners, admins and services can manage the hooks of room \"{room}\"")
+            }
+            Self::NoIncoming => "there is no such incoming hook".to_owned(),
+            Self::TooManyIncoming { incoming_max } => {
+                format!("a room can have at most {incoming_max} incoming hooks: delete one first")
+            }
+            Self::SenderIsStranger { user, room } => format!("sender: \"{user}\" is not in the room \"{room}\""),
+        }
+    }
+}
+
+impl From<QueueRefusal> for Stop {
+    fn from(refusal: QueueRefusal) -> Self {
+        Refusal::Queue(refusal).into()
+    }
+}

@@ -1,0 +1,300 @@
+//! Outgoing hooks: a [queue](crate::bus::consumers) with a URL. The leader takes its deliveries and posts them.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use crate::bus::consumers::{self, Queue, QueueInfo, QueueKind, QueueRefusal, QueueRow};
+use crate::chat::push::URL_BYTES_MAX;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::StoredResult;
+use crate::engine::version::BUS;
+use crate::engine::view::View;
+use crate::entity::Role;
+use crate::feeds::changes::ChangeSelector;
+use crate::ids::{Revision, RoomId, SpaceId, UserId};
+use crate::names;
+
+/// The number of failures after which a delivery is given up. With five minutes between attempts, this is about a day.
+pub const FAILURES_MAX: u32 = 300;
+/// The maximum number of hooks of a user who is neither an admin nor a service. Further hooks are refused.
+pub const OWN_HOOKS_MAX: usize = 10;
+/// Once the store has this many hooks, only admins and services can create more.
+const TOTAL_HOOKS_FOR_OWNERS_MAX: usize = consumers::QUEUES_MAX - 100;
+
+/// Where a hook posts to. Both fields are secrets, so `Debug` does not show them.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Endpoint {
+    pub url: String,
+    /// The key that signs the requests.
+    pub secret: [u8; 32],
+}
+
+impl fmt::Debug for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Endpoint(..)")
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Hook {
+    pub endpoint: Endpoint,
+    /// The user who last put the hook. The hook runs only while this user has the right to create it.
+    pub maker: UserId,
+    pub paused: Option<Paused>,
+}
+
+/// The reason why a hook is paused. Putting the hook again resumes it. Tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum Paused {
+    Gone,
+    Restored,
+    NoRight,
+}
+
+impl Paused {
+    pub fn text(self) -> &'static str {
+        match self {
+            Paused::Gone => "the receiver answered 410",
+            Paused::Restored => "the store was restored from a backup",
+            Paused::NoRight => "the user who created the hook no longer has permission for it",
+        }
+    }
+}
+
+/// Creates a hook, or replaces its settings and resumes it. For admins and services. A room owner may create a hook
+/// that is limited to that room.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutHook {
+    pub hook: String,
+    /// The URL and secret. An existing hook keeps its old secret, unless it is taken over from a user who is neither an
+    /// admin nor a service.
+    pub endpoint: Endpoint,
+    pub wanted: ChangeSelector,
+}
+
+impl Rules for PutHook {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("hook", &self.hook)?;
+        if !(1..=URL_BYTES_MAX).contains(&self.endpoint.url.len()) {
+            let detail = format!("the URL must be 1 to {URL_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        self.wanted.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<QueueInfo>>, Stop> {
+        let (queue, mut endpoint) = (Queue::hook(self.hook), self.endpoint);
+        let (read, who) = (context.read(), &context.caller);
+        let old = read.row(queue.key())?;
+        match &self.wanted.room {
+            _ if who.may_use_bus() => {}
+            Some(name) if old.as_ref().is_none_or(|old| old.is_managed_by(who)) => {
+                allowed_room(&read, who, name)?;
+                if old.is_none() {
+                    check_own_hooks(&read, who)?;
+                }
+            }
+            _ => who.check_bus()?,
+        }
+        // Replace the secret when taking over a room owner's hook, because that owner knows the old secret.
+        if let Some(hook) = old.as_ref().and_then(|old| old.hook.as_ref())
+            && (hook.maker == who.id || has_permission(&read, hook.maker, None)?)
+        {
+            endpoint.secret = hook.endpoint.secret;
+        }
+        let (maker, paused) = (who.id, None);
+        let row = QueueRow {
+            id: context.rev,
+            rev: context.rev,
+            filter: self.wanted.filter(&read)?,
+            // Leases never expire. The leader holds its deliveries until it settles them or another leader takes over.
+            visibility_ms: u64::MAX,
+            attempts_max: FAILURES_MAX,
+            hook: Some(Hook {
+                endpoint,
+                maker,
+                paused,
+            }),
+        };
+        let info = consumers::put(context, &queue, row, None)?;
+        if info.rev == context.rev {
+            // Retry failed deliveries at once, because the URL may have changed.
+            let mut window = context.read().require(at::Window { queue: info.id })?;
+            window.clear_retry_delays();
+            context.put(at::Window { queue: info.id }, &window);
+        }
+        Ok(Applied::new(info))
+    }
+}
+
+impl Idempotent for PutHook {
+    fn to_record(_: &Box<QueueInfo>, _now_ms: u64) -> StoredResult {
+        StoredResult::Changed
+    }
+
+    fn replay<V: View>(&self, _kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<QueueInfo>, Stop> {
+        consumers::current_info(&Queue::hook(&self.hook), &now.read(), now.who)
+    }
+}
+
+/// Returns the id of the named room if the caller may manage its hooks.
+pub(crate) fn allowed_room<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+) -> Result<RoomId, Stop> {
+    let room = read.require_room(name)?.room;
+    if !who.may_use_bus() && read.role(who, room)? != Some(Role::Owner) {
+        return Err(QueueRefusal::OwnersOnly { room: name.to_owned() }.into());
+    }
+    Ok(room)
+}
+
+fn check_own_hooks<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
+    let hooks = consumers::all(read, QueueKind::Hook)?;
+    if hooks.len() >= TOTAL_HOOKS_FOR_OWNERS_MAX {
+        let (kind, queues_max) = (QueueKind::Hook, TOTAL_HOOKS_FOR_OWNERS_MAX as u64);
+        return Err(QueueRefusal::TooManyQueues { kind, queues_max }.into());
+    }
+    if hooks.iter().filter(|(_, row)| row.is_managed_by(who)).count() >= OWN_HOOKS_MAX {
+        let hooks_max = OWN_HOOKS_MAX as u64;
+        return Err(QueueRefusal::TooManyOwnHooks { hooks_max }.into());
+    }
+    Ok(())
+}
+
+/// Returns whether the queue may deliver. Pauses a hook whose creator no longer has the right to create it.
+pub(crate) fn may_deliver<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<bool, Fatal> {
+    let Some(hook) = &row.hook else { return Ok(true) };
+    if hook.paused.is_some() {
+        return Ok(false);
+    }
+    let has_right = has_permission(&context.read(), hook.maker, row.filter.room)?;
+    if !has_right {
+        pause(context, queue, row.clone(), Paused::NoRight)?;
+    }
+    Ok(has_right)
+}
+
+fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<RoomId>) -> Result<bool, Fatal> {
+    if user == UserId::ROOT {
+        return Ok(true);
+    }
+    let Some(row) = read.row(at::User { user })? else {
+        return Ok(false);
+    };
+    let role = row.role.0;
+    let who = AuthenticatedCaller {
+        role,
+        ..AuthenticatedCaller::new(user, row.name)
+    };
+    Ok(match room {
+        _ if who.may_use_bus() => true,
+        // A deleted room has nothing left to protect, and the hook must still deliver the deletion.
+        Some(room) => read.role(&who, room)? == Some(Role::Owner) || read.row(at::Room { room })?.is_none(),
+        None => false,
+    })
+}
+
+fn pause<V: View>(context: &mut Context<'_, V>, queue: &Queue, mut row: QueueRow, why: Paused) -> Result<(), Fatal> {
+    let mut window = context.read().require(at::Window { queue: row.id })?;
+    window.change_runner(None);
+    context.put(at::Window { queue: row.id }, &window);
+    row.hook = row.hook.map(|hook| Hook {
+        paused: Some(why),
+        ..hook
+    });
+    row.rev = context.rev;
+    consumers::save(context, queue, &row);
+    Ok(())
+}
+
+/// Pauses a hook whose receiver responded with 410. Does nothing if the hook has changed since. The leader proposes it
+/// as root.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PauseHook {
+    pub hook: String,
+    /// The hook's revision when the request was sent.
+    pub rev: Revision,
+}
+
+impl Rules for PauseHook {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("hook", &self.hook)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        if !context.caller.is_root() {
+            return Err(QueueRefusal::NotTheRunner.into());
+        }
+        context.check_conditions(None)?;
+        let queue = Queue::hook(self.hook);
+        if let Some(row) = context.read().row(queue.key())?.filter(|row| row.rev == self.rev) {
+            pause(context, &queue, row, Paused::Gone)?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Returns whether the store has any hook.
+pub fn has_hooks<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    let range = KeyGroup::of::<at::Queue>(QueueKind::Hook as u32).range(space);
+    Ok(!view.scan(&range.start, &range.end, false, 1)?.is_empty())
+}
+
+/// Lists the hooks that are not paused. Watch [`crate::Topic::Hooks`] for changes. For admins and services.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListRunningHooks;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RunningHook {
+    pub hook: String,
+    /// The revision that created the hook.
+    pub id: Revision,
+    pub rev: Revision,
+    pub endpoint: Endpoint,
+}
+
+impl TypedQuery for ListRunningHooks {
+    type Answer = Vec<RunningHook>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<RunningHook>, Stop> {
+        who.check_bus()?;
+        let running = |(queue, row): (Queue, QueueRow)| {
+            let hook = row.hook.filter(|hook| hook.paused.is_none())?;
+            Some(RunningHook {
+                hook: queue.name,
+                id: row.id,
+                rev: row.rev,
+                endpoint: hook.endpoint,
+            })
+        };
+        let hooks = consumers::all(read, QueueKind::Hook)?;
+        Ok(hooks.into_iter().filter_map(running).collect())
+    }
+}

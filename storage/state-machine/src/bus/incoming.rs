@@ -1,0 +1,219 @@
+//! Incoming hooks: secret URLs that post to a room. A URL contains the room's id and a secret. The state stores only
+//! the secret's hash.
+
+use bincode::{Decode, Encode};
+
+use crate::bus::consumers::QueueRefusal;
+use crate::bus::hooks::allowed_room;
+use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use crate::engine::command::Caller;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::BUS;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, TokenHash, UserId};
+use crate::{fields, names};
+
+/// The maximum number of incoming hooks per room. Further hooks are refused.
+pub const INCOMING_MAX: usize = 100;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct IncomingRow {
+    name: String,
+    sender: UserId,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Incoming {
+    pub room: RoomId,
+    pub name: String,
+    /// The user that the hook posts as. `None` if that user was deleted, which disables the hook.
+    pub sender: Option<String>,
+}
+
+/// Creates an incoming hook. It replaces any hook with the same name, whose URL stops working. For room owners, admins
+/// and services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AddIncoming {
+    pub room: String,
+    pub name: String,
+    /// The user that the hook posts as. `None` means the caller. Only admins may name another user.
+    pub sender: Option<String>,
+    pub token: TokenHash,
+}
+
+impl Rules for AddIncoming {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("name", &self.name)?;
+        fields::optional(&self.sender, |name| names::check("sender", name))
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Incoming>, Stop> {
+        let Self { name, token, .. } = self;
+        let (read, who) = (context.read(), &context.caller);
+        let room = allowed_room(&read, who, &self.room)?;
+        let (sender, user) = match self.sender.filter(|sender| *sender != who.name) {
+            None => (who.id, who.name.clone()),
+            Some(_) if !who.is_admin() => return Err(PrivilegedAction::SendForOthers.into()),
+            Some(user) => {
+                let named = read.user_named(&user)?.ok_or(Refusal::UnknownSender { user })?;
+                (named.id, named.name)
+            }
+        };
+        context.check_conditions(None)?;
+        if sender != UserId::ROOT && read.member(room, sender, &user)?.is_none() {
+            return Err(QueueRefusal::SenderIsStranger { user, room: self.room }.into());
+        }
+        let others = of_room(&read, room)?;
+        match others.iter().find(|(_, row)| row.name == name) {
+            Some((key, _)) => context.delete(*key),
+            None if others.len() >= INCOMING_MAX => {
+                let incoming_max = INCOMING_MAX as u64;
+                return Err(QueueRefusal::TooManyIncoming { incoming_max }.into());
+            }
+            None => {}
+        }
+        let row = IncomingRow { name, sender };
+        context.put(at::Incoming { room, token }, &row);
+        context.touch(Touched::Queues);
+        let (name, sender) = (row.name, Some(user));
+        Ok(Applied::new(Incoming { room, name, sender }))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteIncoming {
+    pub room: String,
+    pub name: String,
+}
+
+impl Rules for DeleteIncoming {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("name", &self.name)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let room = allowed_room(&context.read(), &context.caller, &self.room)?;
+        let all = of_room(&context.read(), room)?;
+        let found = all.iter().find(|(_, row)| row.name == self.name);
+        let (key, _) = found.ok_or(QueueRefusal::NoIncoming)?;
+        context.check_conditions(None)?;
+        context.delete(*key);
+        context.touch(Touched::Queues);
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Lists a room's incoming hooks, ordered by name. For callers who may create them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListIncoming {
+    pub room: String,
+}
+
+impl TypedQuery for ListIncoming {
+    type Answer = Vec<Incoming>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Incoming>, Stop> {
+        let room = allowed_room(read, who, &self.room)?;
+        let mut all = Vec::new();
+        for (_, IncomingRow { name, sender }) in of_room(read, room)? {
+            let sender = match sender {
+                UserId::ROOT => Some(names::ROOT.to_owned()),
+                user => read.row(at::User { user })?.map(|row| row.name),
+            };
+            all.push(Incoming { room, name, sender });
+        }
+        all.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(all)
+    }
+}
+
+/// Resolves an incoming hook's URL. Refuses with "not found" if the secret is wrong or the sender has left the room.
+/// The node that received the request runs it as root.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FindIncoming {
+    pub room: RoomId,
+    pub token: TokenHash,
+}
+
+/// The room and the caller for the message that an incoming hook posts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IncomingTarget {
+    pub room: String,
+    pub name: String,
+    pub sender: UserId,
+    pub caller: Caller,
+}
+
+impl TypedQuery for FindIncoming {
+    type Answer = IncomingTarget;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<IncomingTarget, Stop> {
+        if !who.is_root() {
+            return Err(PrivilegedAction::ReadCredentials.into());
+        }
+        let Self { room, token } = *self;
+        let IncomingRow { name, sender } = read
+            .row(at::Incoming { room, token })?
+            .ok_or(QueueRefusal::NoIncoming)?;
+        let caller = match sender {
+            UserId::ROOT => Caller::Root,
+            user => {
+                let row = read.row(at::User { user })?.ok_or(QueueRefusal::NoIncoming)?;
+                read.member(room, user, &row.name)?.ok_or(QueueRefusal::NoIncoming)?;
+                Caller::User(row.name)
+            }
+        };
+        let room = read.room(room)?.name;
+        Ok(IncomingTarget {
+            room,
+            name,
+            sender,
+            caller,
+        })
+    }
+}
+
+fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(at::Incoming, IncomingRow)>, Fatal> {
+    let range = KeyGroup::of::<at::Incoming>(room).range(read.space);
+    let pairs = read.view.scan(&range.start, &range.end, false, INCOMING_MAX)?;
+    let decoded = pairs
+        .iter()
+        .map(|(key, value)| Ok((at::Incoming::decode(key)?, IncomingRow::from_bytes(value)?)));
+    decoded.collect()
+}

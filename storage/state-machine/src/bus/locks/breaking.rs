@@ -1,0 +1,101 @@
+//! Breaking a lock, which takes it from all its holders. The lock stores the reason, to report it to them.
+
+use bincode::{Decode, Encode};
+
+use super::{find, holders, remove_exclusive_holder, save, sharing};
+use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use crate::engine::codec::Since;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::rows::LockRow;
+use crate::engine::version::BUS;
+use crate::engine::view::View;
+use crate::ids::FencingToken;
+use crate::{fields, names};
+
+pub const REASON_BYTES_MAX: usize = 256;
+
+/// Removes all holders of a lock. The next waiter gets it in the same entry. Does nothing if the lock is free. For
+/// admins and services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BreakLock {
+    pub lock: String,
+    pub reason: String,
+}
+
+/// The details of the most recent break of a lock.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LockBroken {
+    pub by: String,
+    pub reason: String,
+    /// The leader's wall clock.
+    pub at_ms: u64,
+}
+
+/// The most recent break of a lock, as stored in the lock's row.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Break {
+    pub(super) info: LockBroken,
+    /// The smallest and largest token of the holders that the break removed.
+    tokens: (FencingToken, FencingToken),
+}
+
+/// Checks for 1 to 256 bytes without control characters.
+pub fn check_reason(reason: &str) -> Result<(), Rejection> {
+    if reason.is_empty() {
+        return Err(Rejection::new(Code::BadRequest, "reason must not be empty"));
+    }
+    fields::label("reason", reason, REASON_BYTES_MAX)
+}
+
+impl Rules for BreakLock {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BUS,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("lock", &self.lock)?;
+        check_reason(&self.reason)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let Some((id, mut row)) = find(&context.read(), &self.lock)? else {
+            return Err(Refusal::NoLock { lock: self.lock }.into());
+        };
+        context.caller.check_bus()?;
+        context.check_conditions(Some(row.rev))?;
+        let live = holders(&context.read(), id, &row, context.now_ms())?;
+        let Some((first, last)) = live.first().zip(live.last()) else {
+            return Ok(Applied::new(Deleted));
+        };
+        row.broken = Since(Some(Break {
+            info: LockBroken {
+                by: context.caller.name.clone(),
+                reason: self.reason,
+                at_ms: context.wall_ms,
+            },
+            tokens: (first.token, last.token),
+        }));
+        for sharer in sharing::all(&context.read(), id, &row)? {
+            sharing::remove(context, id, &mut row, &sharer);
+        }
+        remove_exclusive_holder(context, id, &mut row)?;
+        save(context, id, row)?;
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Refuses a token that the most recent break invalidated. The refusal includes the reason for the break.
+pub(super) fn check_not_broken(row: &LockRow, token: FencingToken) -> Result<(), Stop> {
+    match &row.broken.0 {
+        Some(Break { info: shown, tokens }) if (tokens.0..=tokens.1).contains(&token) => Err(Refusal::LockBroken {
+            lock: row.name.clone(),
+            by: shown.by.clone(),
+            reason: shown.reason.clone(),
+        }
+        .into()),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,22 @@
+//! Rooms, their members and their messages, with edits, threads, reactions, receipts, files, search and push
+//! notifications.
+//!
+//! Start reading at [`rooms`], then [`messages`] (sending) and [`history`] (reading).
+
+pub mod contents;
+pub mod direct;
+pub mod directory;
+pub mod edits;
+pub mod files;
+pub mod history;
+pub mod invitations;
+pub mod members;
+pub mod mentions;
+pub mod messages;
+pub mod pins;
+pub mod push;
+pub mod reactions;
+pub mod receipts;
+pub mod rooms;
+pub mod search;
+pub mod threads;

@@ -1,0 +1,133 @@
+//! Tracks the file contents that nodes must store outside the log. Each content is stored once, however many files
+//! share it.
+
+use std::fmt;
+use std::str::FromStr;
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::Context;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::Row;
+use crate::engine::view::View;
+use crate::ids::{Revision, SpaceId};
+
+/// The SHA-256 of a file's content. Formatted as lower-case hex.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Digest(pub [u8; 32]);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Content {
+    pub digest: Digest,
+    pub bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ContentRow {
+    /// The revision that added the content.
+    since: Revision,
+    /// The number of files with this content.
+    files: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ContentByRevisionRow {
+    content: Content,
+}
+
+/// Returns whether any file has this content.
+pub fn is_referenced<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
+    Ok(Reader { view, space }.row(at::Content { digest })?.is_some())
+}
+
+/// Returns the stored contents that were added after a revision, oldest first. Each has a different revision.
+pub fn after<V: View + ?Sized>(
+    view: &V,
+    space: SpaceId,
+    after: Revision,
+    limit: usize,
+) -> Result<Vec<(Revision, Content)>, Fatal> {
+    let since = Revision(after.0.saturating_add(1));
+    let end = KeyGroup::all::<at::Kept>().range(space).end;
+    let rows = view.scan(&at::Kept { since }.encode(space), &end, false, limit)?;
+    rows.iter()
+        .map(|(key, value)| {
+            Ok((
+                at::Kept::decode(key)?.since,
+                ContentByRevisionRow::from_bytes(value)?.content,
+            ))
+        })
+        .collect()
+}
+
+/// Returns the last revision that [`after`] would list, or `None` if no content is stored.
+pub fn newest<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
+    let range = KeyGroup::all::<at::Kept>().range(space);
+    let last = view.scan(&range.start, &range.end, true, 1)?.pop();
+    last.map(|(key, _)| Ok(at::Kept::decode(&key)?.since)).transpose()
+}
+
+/// Adds a reference from a file to the content. Call it at most once per command.
+pub(crate) fn add_reference<V: View>(context: &mut Context<'_, V>, content: Content) -> Result<(), Fatal> {
+    let (digest, since) = (content.digest, context.rev);
+    let mut row = context
+        .read()
+        .row(at::Content { digest })?
+        .unwrap_or(ContentRow { since, files: 0 });
+    if row.files == 0 {
+        context.put(at::Kept { since }, &ContentByRevisionRow { content });
+    }
+    row.files += 1;
+    context.put(at::Content { digest }, &row);
+    Ok(())
+}
+
+/// Removes a file's reference to the content. Deletes the content's rows with the last reference.
+pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<(), Fatal> {
+    let mut row = context.read().require(at::Content { digest })?;
+    row.files -= 1;
+    if row.files > 0 {
+        context.put(at::Content { digest }, &row);
+    } else {
+        context.delete(at::Content { digest });
+        context.delete(at::Kept { since: row.since });
+    }
+    Ok(())
+}
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not 64 lower-case hex digits")]
+pub struct InvalidDigest;
+
+impl FromStr for Digest {
+    type Err = InvalidDigest;
+
+    fn from_str(text: &str) -> Result<Self, InvalidDigest> {
+        from_hex(text).map(Self).ok_or(InvalidDigest)
+    }
+}
+
+/// Parses hex digits. Accepts only lower case, so that each value has one spelling.
+pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let digit = |letter: u8| match letter {
+        b'0'..=b'9' => Some(letter - b'0'),
+        b'a'..=b'f' => Some(letter - b'a' + 10),
+        _ => None,
+    };
+    if text.len() != 2 * N {
+        return None;
+    }
+    let mut bytes = [0; N];
+    for (byte, pair) in bytes.iter_mut().zip(text.as_bytes().chunks(2)) {
+        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+    }
+    Some(bytes)
+}

@@ -1,0 +1,186 @@
+//! Finds or creates the direct room of two users.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::chat::rooms::{self, NewRoom};
+use crate::engine::apply::{Applied, CommandProperties, Context, DirectRoom, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::{Reader, ResolvedUser};
+use crate::engine::refusal::{EntityKind, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{RoomRow, Row, StoredResult, UserRoomRow};
+use crate::engine::version::MODERATION;
+use crate::engine::view::View;
+use crate::entity::{Role, Room, RoomKind};
+use crate::ids::{RoomId, UserId};
+use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::names;
+
+/// The direct room of two users. The key has the lower user id first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct DirectRow {
+    room: RoomId,
+}
+
+/// Returns the direct room of the caller and another user, and creates it if there is none.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct OpenDirect {
+    pub user: String,
+}
+
+/// The prefix of the names that the server generates for direct rooms.
+const NAME_PREFIX: &str = "direct:";
+
+/// Returns whether a room name is reserved for the direct rooms that the server creates.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let parts = name
+        .strip_prefix(NAME_PREFIX)
+        .map(|rest| rest.split(':').all(is_number));
+    parts == Some(true)
+}
+
+impl Rules for OpenDirect {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: true,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<DirectRoom>, Stop> {
+        let read = context.read();
+        let named = read.require_user(&self.user)?;
+        let (user, other) = (context.caller.id, named.id);
+        let (one, two) = (user.min(other), user.max(other));
+        let place = at::Direct { one, two };
+        let noted = match read.row(place)? {
+            Some(DirectRow { room }) => {
+                room_with_both(&read, room, [&context.caller.name, &named.name], [user, other])?
+            }
+            None => None,
+        };
+        let is_noted = noted.is_some();
+        let found = match noted {
+            // Fall back to the oldest direct room that the two users created with an explicit name.
+            None if user != other => oldest(&read, (user, &context.caller.name), &named)?,
+            noted => noted,
+        };
+        if found.is_none() {
+            blocks::check(&read, &context.caller, &named)?;
+        }
+        context.check_conditions(found.as_ref().map(|room| room.rev))?;
+        if user == UserId::ROOT || user == other {
+            return Err(Refusal::DirectRoomOf { members: 1 }.into());
+        }
+        if let Some(room) = found {
+            if !is_noted {
+                context.put_invisible(place, &DirectRow { room: room.id });
+            }
+            return Ok(Applied::new(DirectRoom { room, created: false }));
+        }
+        let mut name = format!("{NAME_PREFIX}{one}:{two}");
+        for n in 2.. {
+            if context.read().room_named(&name)?.is_none() {
+                break;
+            }
+            name = format!("{NAME_PREFIX}{one}:{two}:{n}");
+        }
+        let members = vec![
+            (context.caller.name.clone(), user, Role::Owner),
+            (named.name, other, Role::Owner),
+        ];
+        let beginning = NewRoom {
+            name,
+            kind: RoomKind::Direct,
+            title: None,
+            attributes: None,
+        };
+        let room = rooms::insert(context, beginning, &members)?;
+        context.put(place, &DirectRow { room: room.id });
+        Ok(Applied::new(DirectRoom { room, created: true }))
+    }
+}
+
+/// Returns the room if both users are members of it.
+fn room_with_both<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    names: [&str; 2],
+    users: [UserId; 2],
+) -> Result<Option<Room>, Fatal> {
+    let Some(row) = read.row(at::Room { room })? else {
+        return Ok(None);
+    };
+    for (name, user) in names.into_iter().zip(users) {
+        if read.member(room, user, name)?.is_none() {
+            return Ok(None);
+        }
+    }
+    Ok(Some(row.entity(room, &read.tail(room)?)))
+}
+
+fn oldest<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (user, name): (UserId, &str),
+    other: &ResolvedUser,
+) -> Result<Option<Room>, Fatal> {
+    let range = KeyGroup::of::<at::UserRoom>(user).range(read.space);
+    let mut found: Option<RoomId> = None;
+    for (key, value) in read.view.scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX)? {
+        let (at::UserRoom { room: room_name, .. }, row) = (RowKey::decode(&key)?, UserRoomRow::from_bytes(&value)?);
+        let direct = read
+            .room_named(room_name)?
+            .filter(|found| found.room == row.room && found.kind == RoomKind::Direct);
+        if direct.is_some()
+            && found.is_none_or(|found| row.room < found)
+            && read.member(row.room, other.id, &other.name)?.is_some()
+        {
+            found = Some(row.room);
+        }
+    }
+    match found {
+        Some(room) => room_with_both(read, room, [name, &other.name], [user, other.id]),
+        None => Ok(None),
+    }
+}
+
+impl Idempotent for OpenDirect {
+    fn to_record(DirectRoom { room, created }: &DirectRoom, _now_ms: u64) -> StoredResult {
+        let (id, rev) = (room.id, room.rev);
+        match created {
+            true => StoredResult::RoomCreated {
+                id,
+                rev,
+                at_ms: room.created_at_ms,
+                members: room.member_count,
+            },
+            false => StoredResult::RoomUpdated { id, rev },
+        }
+    }
+
+    /// Returns the room in its current state.
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<DirectRoom, Stop> {
+        let (id, rev, created) = match kept {
+            StoredResult::RoomCreated { id, rev, .. } => (id, rev, true),
+            StoredResult::RoomUpdated { id, rev } => (id, rev, false),
+            _ => return Err(Refusal::KeyUsed.into()),
+        };
+        let read = now.read();
+        match read.row(at::Room { room: id })? {
+            Some(row) => Ok(DirectRoom {
+                room: RoomRow::entity(row, id, &read.tail(id)?),
+                created,
+            }),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::Room,
+                rev,
+            }
+            .into()),
+        }
+    }
+}

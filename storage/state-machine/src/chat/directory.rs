@@ -1,0 +1,72 @@
+//! The directory of rooms that any user may join.
+
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{RoomNameRow, Row};
+use crate::engine::view::successor;
+use crate::entity::Room;
+
+/// The maximum number of rooms that one query scans. A page that is not full may therefore have a next page.
+const SCAN_ROOMS_MAX: usize = 20_000;
+/// The number of rooms read per scan.
+const ROWS_PER_SCAN: usize = 1000;
+const QUERY_BYTES_MAX: usize = 256;
+
+/// Searches the rooms that any user may join. Results are ordered by name. For all users.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FindRooms {
+    /// The text to find in a room's name or title, ignoring case.
+    pub wanted: String,
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl TypedQuery for FindRooms {
+    type Answer = ListPage<Room>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        if self.wanted.len() > QUERY_BYTES_MAX {
+            let detail = format!("q must be at most {QUERY_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, .. }: &QueryContext<'_>) -> Result<ListPage<Room>, Stop> {
+        let wanted = self.wanted.to_lowercase();
+        let range = KeyGroup::all::<at::RoomName>().range(read.space);
+        let mut from = match &self.after {
+            Some(name) => successor(&at::RoomName { name }.encode(read.space)),
+            None => range.start,
+        };
+        let (mut items, mut looked_at) = (Vec::new(), 0);
+        loop {
+            let rows = read.view.scan(&from, &range.end, false, ROWS_PER_SCAN)?;
+            for (key, value) in &rows {
+                let at::RoomName { name } = RowKey::decode(key)?;
+                looked_at += 1;
+                let found = RoomNameRow::from_bytes(value).map_err(Fatal::from)?;
+                if found.is_open() {
+                    let row = read.room(found.room)?;
+                    let is_wanted = |text: &str| text.to_lowercase().contains(&wanted);
+                    if is_wanted(&row.name) || row.title.as_deref().is_some_and(is_wanted) {
+                        items.push(row.entity(found.room, &read.tail(found.room)?));
+                    }
+                }
+                if items.len() == self.limit as usize || looked_at == SCAN_ROOMS_MAX {
+                    let next = Some(name.to_owned());
+                    return Ok(ListPage { items, next });
+                }
+            }
+            match rows.last() {
+                Some((last, _)) if rows.len() == ROWS_PER_SCAN => from = successor(last),
+                _ => return Ok(ListPage { items, next: None }),
+            }
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! Editing and redacting messages.
+//!
+//! Conditions such as `If-Match` refer to the message. The room's revision stays the same, because none of the room's
+//! fields change. A send that is conditional on the room therefore does not fail when another user fixes a typo. The
+//! message's seq and its head, which searches use, do not change either.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::chat::mentions::{Mentions, MessageLocation};
+use crate::chat::{files, mentions};
+use crate::engine::apply::{
+    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
+};
+use crate::engine::codec::Since;
+use crate::engine::keys::{self, KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::refusal::{EntityKind, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MessageRevisionRow, Row, StoredResult};
+use crate::engine::version::{LOCKS_SESSIONS_EDITS, RECEIPTS};
+use crate::engine::view::View;
+use crate::entity::{Message, MessageRevision};
+use crate::event::EventBody;
+use crate::ids::{Revision, RoomId, Seq};
+use crate::limits::MESSAGE_REVISIONS_MAX;
+use crate::{fields, names};
+
+/// Replaces a message's text. The earlier text stays readable in the message's revisions.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct EditMessage {
+    pub room: String,
+    pub seq: Seq,
+    pub text: String,
+    /// The message's new mentions. `None` leaves them unchanged.
+    pub mentions: Since<4, Option<Mentions>>,
+}
+
+impl Rules for EditMessage {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: LOCKS_SESSIONS_EDITS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        self.mentions
+            .0
+            .as_ref()
+            .map_or(Ok(()), |mentions| mentions.check(false))?;
+        fields::text(&self.text)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<Message>>, Stop> {
+        edit(context, self)
+    }
+}
+
+impl Idempotent for EditMessage {
+    fn to_record(message: &Box<Message>, _now_ms: u64) -> StoredResult {
+        StoredResult::MessageEdited { rev: message.rev }
+    }
+
+    /// Returns the message in its current state, because the original response is not stored.
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Message>, Stop> {
+        let StoredResult::MessageEdited { rev } = kept else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        match now.read().message_named(&self.room, self.seq, rev)? {
+            Some(message) => Ok(Box::new(message)),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::Message,
+                rev,
+            }
+            .into()),
+        }
+    }
+}
+
+/// Removes a message's text, attributes, files and earlier texts. The remaining row shows that a message was sent, and
+/// prevents the reuse of its client id.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RedactMessage {
+    pub room: String,
+    pub seq: Seq,
+}
+
+impl Rules for RedactMessage {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: LOCKS_SESSIONS_EDITS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        redact(context, &self.room, self.seq)
+    }
+}
+
+/// Lists a message's earlier texts, oldest first, without the current text. For anyone who may read the message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListRevisions {
+    pub room: String,
+    pub seq: Seq,
+    pub after: Option<Revision>,
+    pub limit: u32,
+}
+
+impl TypedQuery for ListRevisions {
+    type Answer = ListPage<MessageRevision, Revision>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let (room, seq) = (found.room, self.seq);
+        let after = self
+            .after
+            .map(|rev| at::MessageRevision { room, seq, rev }.encode(read.space));
+        let revision = |key: &[u8], value: &[u8]| {
+            let MessageRevisionRow { text, at_ms, .. } = MessageRevisionRow::from_bytes(value)?;
+            let at::MessageRevision { rev, .. } = RowKey::decode(key)?;
+            Ok(Some(MessageRevision { rev, text, at_ms }))
+        };
+        let group = KeyGroup::of::<at::MessageRevision>((room, seq));
+        Ok(list(read, group, after, self.limit, revision, |last| last.rev)?)
+    }
+}
+
+// ---- Helpers ----
+
+fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<Applied<Box<Message>>, Stop> {
+    let EditMessage {
+        room: room_name,
+        seq,
+        text,
+        mentions,
+    } = command;
+    let (needed, version) = (RECEIPTS, context.version);
+    if version < needed && mentions.0.is_some() {
+        return Err(Refusal::VersionTooLow { needed, version }.into());
+    }
+    let read = context.read();
+    let found = read.require_room(&room_name)?;
+    let mut row = read.require_message(&found, &room_name, seq)?;
+    let own = row.sender == context.caller.id || context.caller.is_admin();
+    RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
+    blocks::check_direct(&read, &context.caller, &found)?;
+    mentions::check_mention_room(context, &room_name, &found, mentions.0.iter())?;
+    context.check_conditions(Some(row.rev))?;
+    let Some(before) = row.text.take() else {
+        return Err(Refusal::EditOfRedacted { room: room_name, seq }.into());
+    };
+
+    let room = found.room;
+    let called = match mentions.0 {
+        Some(Mentions::Room) if row.thread.0.is_some() => return Err(Refusal::RoomMentionInThread.into()),
+        Some(mentions) => Some(mentions::resolve(context, &room_name, &found, mentions, false)?),
+        None => None,
+    };
+    let called = called.filter(|called| called.text != row.mentions.0);
+    if before == text && called.is_none() {
+        row.text = Some(before);
+        return Ok(Applied::new(Box::new(row.entity(room_name, seq))));
+    }
+
+    let number = match row.edited_at_ms {
+        Some(_) => last_number(context, room, seq)? + 1,
+        None => 1,
+    };
+    if number as usize > MESSAGE_REVISIONS_MAX {
+        let edits_max = MESSAGE_REVISIONS_MAX as u64;
+        let room = room_name;
+        return Err(Refusal::TooManyEdits { room, seq, edits_max }.into());
+    }
+    let revision = MessageRevisionRow {
+        number,
+        text: before,
+        at_ms: row.edited_at_ms.unwrap_or(row.sent_at_ms),
+    };
+    let rev = row.rev;
+    context.put(at::MessageRevision { room, seq, rev }, &revision);
+    if let Some(called) = called {
+        let thread = row.thread.0;
+        let site = MessageLocation { room, thread, seq };
+        mentions::remove_all(context, site, row.mentions.0.as_deref())?;
+        mentions::add_to_existing(context, site, row.sender, &called);
+        row.mentions = Since(called.text);
+    }
+    row.rev = context.rev;
+    row.text = Some(text);
+    row.edited_at_ms = Some(context.wall_ms);
+    context.put(at::Message { room, seq }, &row);
+    context.emit_and_record(room, EventBody::Edited { seq })?;
+    Ok(Applied::new(Box::new(row.entity(room_name, seq))))
+}
+
+fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Applied<Deleted>, Stop> {
+    let read = context.read();
+    let found = read.require_room(room_name)?;
+    let mut row = read.require_message(&found, room_name, seq)?;
+    if row.redacted_at_ms.is_some() {
+        let room = room_name.to_owned();
+        return Err(Refusal::RedactedAlready { room, seq }.into());
+    }
+    let own = row.sender == context.caller.id;
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;
+    context.check_conditions(Some(row.rev))?;
+
+    let room = found.room;
+    for group in keys::of_message(room, seq) {
+        context.delete_if_any(&group)?;
+    }
+    let thread = row.thread.0;
+    mentions::remove_all(
+        context,
+        MessageLocation { room, thread, seq },
+        row.mentions.0.take().as_deref(),
+    )?;
+    files::remove_references(context, room, &std::mem::take(&mut row.files.0))?;
+    row.rev = context.rev;
+    row.text = None;
+    row.attributes = None;
+    row.redacted_at_ms = Some(context.wall_ms);
+    context.put(at::Message { room, seq }, &row);
+    context.emit_and_record(room, EventBody::Redacted { seq })?;
+    Ok(Applied::new(Deleted))
+}
+
+/// Returns the number of earlier texts of an edited message. The newest one stores that number, so they need not be
+/// counted.
+fn last_number<V: View>(context: &Context<'_, V>, room: RoomId, seq: Seq) -> Result<u32, Fatal> {
+    let range = KeyGroup::of::<at::MessageRevision>((room, seq)).range(context.space);
+    let last = context.state.scan(&range.start, &range.end, true, 1)?;
+    let Some((_, value)) = last.first() else {
+        let detail = format!("message {seq} of room {room} was edited, and its earlier text is missing");
+        return Err(Fatal::Corrupt(detail));
+    };
+    Ok(MessageRevisionRow::from_bytes(value)?.number)
+}

@@ -1,0 +1,289 @@
+//! The metadata of uploaded files. Their bytes are stored outside the log. See [`crate::chat::contents`].
+//!
+//! A file's id is random and reveals nothing about its content. Two uploads of the same bytes are two files, and each
+//! counts against its sender's quota. A response therefore never reveals what other users have uploaded.
+
+mod access;
+mod references;
+mod sweep;
+
+use std::fmt;
+use std::str::FromStr;
+
+use bincode::{Decode, Encode};
+
+pub use self::access::{GetFile, ReadableFile};
+pub(crate) use self::references::{
+    DroppedRoomRow, FileRoomRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
+    remove_references,
+};
+pub use self::sweep::{SweepFiles, is_sweep_due};
+use crate::chat::contents::{self, Content};
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::at;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::StoredResult;
+use crate::engine::version::FILES;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::fields;
+use crate::ids::UserId;
+
+pub const MESSAGE_FILES_MAX: usize = 10;
+/// How long a file is kept while no message or avatar refers to it, on the replicated clock.
+pub const UNREFERENCED_TTL_MS: u64 = 24 * 3_600_000;
+/// The maximum number of files per user. Empty files use no quota but still need rows. Further uploads are refused.
+const USER_FILES_MAX: u64 = 1_000_000;
+/// The decoding limit for a message's packed files. It is well above their largest real size.
+const PACKED_BYTES_MAX: usize = 64 << 10;
+
+/// A file's random id. Formatted as lower-case hex.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct FileId(pub [u8; 16]);
+
+/// A file's metadata. It never changes, so messages store a copy, and reading a page needs no other rows.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct File {
+    pub id: FileId,
+    pub content: Content,
+    pub media_type: String,
+    pub name: Option<String>,
+    /// An image's width and height as displayed.
+    pub pixels: Option<(u32, u32)>,
+}
+
+/// The key that signs links to one file. It is never sent to clients.
+#[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct LinkKey(pub [u8; 32]);
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FileRow {
+    file: File,
+    sender: UserId,
+    link_key: LinkKey,
+    /// The number of rooms whose messages refer to the file.
+    rooms: u64,
+    /// The number of users who have the file as their avatar.
+    avatars: u64,
+    /// The time at which the file will be removed, if nothing refers to it. It is part of the file's key in the removal
+    /// queue.
+    remove_at_ms: Option<u64>,
+}
+
+/// The total size and number of a user's files.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UsageRow {
+    bytes: u64,
+    files: u64,
+}
+
+/// Records a file that the caller has uploaded.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AddFile {
+    pub file: File,
+    pub link_key: LinkKey,
+    /// The quota configured on the node that received the upload. It is part of the command so that all nodes decide
+    /// the same.
+    pub quota_bytes: u64,
+    /// Whether a majority of nodes has stored the bytes. If false, the command can only replay the result stored under
+    /// its idempotency key.
+    pub is_stored: bool,
+}
+
+impl Rules for AddFile {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: FILES,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        fields::optional(&self.file.name, fields::file_name)?;
+        fields::media_type(&self.file.media_type)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<File>, Stop> {
+        let Self { file, link_key, .. } = self;
+        context.check_conditions(None)?;
+        let (read, user) = (context.read(), context.caller.id);
+        if !self.is_stored || read.row(at::File { file: file.id })?.is_some() {
+            return Err(Refusal::UploadAgain.into());
+        }
+        let usage = usage_with(&read, user, file.content.bytes, self.quota_bytes)?;
+        context.put(at::Usage { user }, &usage);
+        contents::add_reference(context, file.content)?;
+        let row = FileRow {
+            file: file.clone(),
+            sender: user,
+            link_key,
+            rooms: 0,
+            avatars: 0,
+            remove_at_ms: None,
+        };
+        references::put(context, row);
+        context.touch(Touched::Files);
+        Ok(Applied::new(file))
+    }
+}
+
+impl Idempotent for AddFile {
+    fn to_record(file: &File, _now_ms: u64) -> StoredResult {
+        StoredResult::FileAdded { id: file.id }
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<File, Stop> {
+        match kept {
+            StoredResult::FileAdded { id } => Ok(File {
+                id,
+                ..self.file.clone()
+            }),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+/// Checks before an upload starts whether [`AddFile`] would refuse it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CheckUpload {
+    /// The announced size of the upload.
+    pub bytes: u64,
+    pub quota_bytes: u64,
+    pub idempotency_key: Option<String>,
+    /// The node's estimate of the replicated clock. The stored clock does not advance while nothing is written.
+    pub now_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Allowance {
+    pub user: UserId,
+    /// The remaining quota.
+    pub bytes: u64,
+    /// Whether the idempotency key already has a result, so that the bytes need not be stored.
+    pub is_repeated: bool,
+}
+
+impl TypedQuery for CheckUpload {
+    type Answer = Allowance;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Allowance, Stop> {
+        let (needed, version, user) = (FILES, read.version()?, who.id);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        let record = match &self.idempotency_key {
+            Some(key) => read.row(at::Dedup { caller: user, key })?,
+            None => None,
+        };
+        let is_repeated = record.is_some_and(|record| record.expires_ms > self.now_ms.max(who.now_ms));
+        let bytes = match is_repeated || who.is_root() {
+            true => u64::MAX,
+            false => self.quota_bytes - usage_with(read, user, self.bytes, self.quota_bytes)?.bytes + self.bytes,
+        };
+        Ok(Allowance {
+            user,
+            bytes,
+            is_repeated,
+        })
+    }
+}
+
+/// Returns the user's usage with one more file, or refuses if that exceeds the quota. Root has no quota, because it
+/// restores and imports other users' files.
+fn usage_with<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    bytes: u64,
+    quota_bytes: u64,
+) -> Result<UsageRow, Stop> {
+    let before = read.row(at::Usage { user })?.unwrap_or_default();
+    let after = UsageRow {
+        bytes: before.bytes.saturating_add(bytes),
+        files: before.files + 1,
+    };
+    if user != UserId::ROOT && (after.bytes > quota_bytes || after.files > USER_FILES_MAX) {
+        let UsageRow { bytes, files } = before;
+        return Err(Refusal::OverQuota {
+            bytes,
+            files,
+            quota_bytes,
+            files_max: USER_FILES_MAX,
+        }
+        .into());
+    }
+    Ok(after)
+}
+
+/// Returns whether a resent message has the same files as the original. Compares contents, because the files may have
+/// been uploaded again.
+pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[FileId]) -> Result<bool, Fatal> {
+    let first = unpack(packed)?;
+    for (first, &file) in first.iter().zip(again) {
+        if read
+            .row(at::File { file })?
+            .is_none_or(|row| row.file.content != first.content)
+        {
+            return Ok(false);
+        }
+    }
+    Ok(first.len() == again.len())
+}
+
+/// Validates the file list of a new message without reading the state.
+pub fn check_list(files: &[FileId]) -> Result<(), Rejection> {
+    if files.len() > MESSAGE_FILES_MAX || (1..files.len()).any(|n| files[..n].contains(&files[n])) {
+        let detail = format!("files: a message can have at most {MESSAGE_FILES_MAX} files, without duplicates");
+        return Err(Rejection::new(Code::BadRequest, detail));
+    }
+    Ok(())
+}
+
+/// Encodes files for a message row, as bytes that a page can borrow. An empty list encodes to no bytes.
+pub fn pack(files: &[File]) -> Vec<u8> {
+    if files.is_empty() {
+        return Vec::new();
+    }
+    bincode::encode_to_vec(files, bincode::config::standard()).expect("encoding into memory cannot fail")
+}
+
+/// Decodes the packed files of a message.
+pub fn unpack(packed: &[u8]) -> Result<Vec<File>, Fatal> {
+    if packed.is_empty() {
+        return Ok(Vec::new());
+    }
+    match bincode::decode_from_slice(packed, bincode::config::standard().with_limit::<PACKED_BYTES_MAX>()) {
+        Ok((files, _)) => Ok(files),
+        Err(error) => Err(Fatal::Corrupt(format!("malformed file list in a message: {error}"))),
+    }
+}
+
+impl fmt::Display for FileId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", u128::from_be_bytes(self.0))
+    }
+}
+
+impl FromStr for FileId {
+    type Err = Rejection;
+
+    fn from_str(text: &str) -> Result<Self, Rejection> {
+        let malformed = || Rejection::new(Code::BadRequest, "a file id must be 32 lower-case hex digits");
+        contents::from_hex(text).map(Self).ok_or_else(malformed)
+    }
+}
+
+impl fmt::Debug for LinkKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("LinkKey(..)")
+    }
+}

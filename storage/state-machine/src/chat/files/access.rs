@@ -1,0 +1,114 @@
+//! Access to files. A file is readable by its sender, by anyone who may read a message that refers to it, and by all
+//! users if it is an avatar.
+
+use super::references::FILE_ROOMS_MAX;
+use super::{File, FileId, FileRow, LinkKey};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
+use crate::engine::view::View;
+use crate::entity::UserRole;
+use crate::ids::UserId;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetFile {
+    pub file: FileId,
+    /// The user whose rights to check instead of root's. A link grants no more access than its creator has.
+    pub on_behalf_of: Option<UserId>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReadableFile {
+    pub file: File,
+    pub reader: UserId,
+    pub link_key: LinkKey,
+}
+
+impl TypedQuery for GetFile {
+    type Answer = ReadableFile;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ReadableFile, Stop> {
+        let file = self.file;
+        let row = read.row(at::File { file })?.ok_or(Refusal::NoFile { file })?;
+        // Check with a copy of the caller, so that this read is not audited. The link was audited when it was created.
+        let other = match self.on_behalf_of.filter(|_| who.is_root()) {
+            None => None,
+            Some(UserId::ROOT) => Some(who.clone()),
+            Some(id) => {
+                let user = read
+                    .row(at::User { user: id })?
+                    .ok_or(Refusal::FileForbidden { file })?;
+                Some(AuthenticatedCaller {
+                    id,
+                    name: user.name,
+                    role: user.role.0,
+                    ..who.clone()
+                })
+            }
+        };
+        let who = other.as_ref().unwrap_or(who);
+        if !may_read(read, who, &row)? {
+            return Err(Refusal::FileForbidden { file }.into());
+        }
+        Ok(ReadableFile {
+            file: row.file,
+            reader: who.id,
+            link_key: row.link_key,
+        })
+    }
+}
+
+/// Returns whether the caller may read the file. Flags the read for the audit only if it needed admin rights.
+pub(super) fn may_read<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    row: &FileRow,
+) -> Result<bool, Fatal> {
+    if may_read_as_user(read, who, row)? {
+        return Ok(true);
+    }
+    who.used_admin_access.set(who.is_admin());
+    Ok(who.is_admin())
+}
+
+/// Returns whether the caller may read the file without admin rights. Reads a few rows per room that refers to the
+/// file, regardless of the number of messages.
+pub(super) fn may_read_as_user<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    row: &FileRow,
+) -> Result<bool, Fatal> {
+    if row.sender == who.id || row.avatars > 0 {
+        return Ok(true);
+    }
+    let plain = AuthenticatedCaller {
+        role: UserRole::User,
+        ..who.clone()
+    };
+    let range = KeyGroup::of::<at::FileRoom>(row.file.id).range(read.space);
+    for (key, _) in read
+        .view
+        .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
+    {
+        let room = at::FileRoom::decode(&key)?.room;
+        // A deleted room stays listed until it is swept.
+        let Some(room) = read.row(at::Room { room })? else {
+            continue;
+        };
+        let found = read.require(at::RoomName { name: &room.name })?;
+        if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_ok() && !plain.used_admin_access.take() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,158 @@
+//! Counts the references to a file from messages (per room) and from avatars. A file without references is queued for
+//! removal.
+
+use bincode::{Decode, Encode};
+
+use super::access::{may_read, may_read_as_user};
+use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
+use crate::engine::apply::Context;
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::version::FILES;
+use crate::engine::view::View;
+use crate::ids::RoomId;
+
+/// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
+/// refused.
+pub(super) const FILE_ROOMS_MAX: u64 = 200;
+/// The maximum number of other users' files that one send may bring into a room, because each needs an access check.
+const FORWARDED_MAX: u64 = 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FileRoomRow {
+    messages: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RoomFileRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DroppedRoomRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UnreferencedRow {}
+
+/// Writes a file's row and updates its entry in the removal queue.
+pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
+    let file = row.file.id;
+    if let Some(goes_ms) = row.remove_at_ms.take() {
+        context.delete(at::Unnamed { goes_ms, file });
+    }
+    if row.rooms == 0 && row.avatars == 0 {
+        let goes_ms = context.now_ms().saturating_add(UNREFERENCED_TTL_MS);
+        context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
+        row.remove_at_ms = Some(goes_ms);
+    }
+    context.put(at::File { file }, &row);
+}
+
+/// Adds references to the files of a new message, and returns the packed files for the message row. The caller must be
+/// allowed to read the room. `forwarded` counts other users' files across the whole send.
+pub(crate) fn add_references<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    files: &[FileId],
+    forwarded: &mut u64,
+) -> Result<Vec<u8>, Stop> {
+    let mut named = Vec::with_capacity(files.len());
+    for &file in files {
+        let read = context.read();
+        let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
+        named.push(row.file.clone());
+        let before = read.row(at::FileRoom { file, room })?.map_or(0, |here| here.messages);
+        if before == 0 {
+            if row.sender != context.caller.id && !context.caller.is_root() {
+                // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
+                // unaudited.
+                if !may_read_as_user(&read, &context.caller, &row)? {
+                    return Err(Refusal::UnknownFile { file }.into());
+                }
+                *forwarded += 1;
+            }
+            if *forwarded > FORWARDED_MAX {
+                return Err(Refusal::TooManyForwarded {
+                    files_max: FORWARDED_MAX,
+                }
+                .into());
+            }
+            if row.rooms >= FILE_ROOMS_MAX {
+                return Err(Refusal::FileInTooManyRooms {
+                    file,
+                    rooms_max: FILE_ROOMS_MAX,
+                }
+                .into());
+            }
+            row.rooms += 1;
+            put(context, row);
+            context.put(at::RoomFile { room, file }, &RoomFileRow {});
+        }
+        context.put(at::FileRoom { file, room }, &FileRoomRow { messages: before + 1 });
+    }
+    Ok(pack(&named))
+}
+
+/// Removes the file references of a message that is being redacted or removed.
+pub(crate) fn remove_references<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    packed: &[u8],
+) -> Result<(), Fatal> {
+    for file in unpack(packed)? {
+        let place = at::FileRoom { file: file.id, room };
+        match context.read().require(place)?.messages - 1 {
+            0 => release_from_room(context, room, file.id)?,
+            messages => context.put(place, &FileRoomRow { messages }),
+        }
+    }
+    Ok(())
+}
+
+/// Removes a room's reference to a file, once no message in the room refers to it.
+pub(super) fn release_from_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    file: FileId,
+) -> Result<(), Fatal> {
+    context.delete(at::FileRoom { file, room });
+    context.delete(at::RoomFile { room, file });
+    let mut row = context.read().require(at::File { file })?;
+    row.rooms -= 1;
+    put(context, row);
+    Ok(())
+}
+
+/// Queues a deleted room for the sweep, which releases its files. There may be too many to release here.
+pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::RoomFile>(room).range(context.space);
+    if context.version >= FILES && !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
+        context.put(at::DroppedRoom { room }, &DroppedRoomRow {});
+    }
+    Ok(())
+}
+
+/// Moves a user's avatar reference from one file to another. `from` and `to` may also be URLs or `None`.
+pub(crate) fn change_avatar<V: View>(
+    context: &mut Context<'_, V>,
+    from: Option<&str>,
+    to: Option<&str>,
+) -> Result<(), Stop> {
+    if from == to {
+        return Ok(());
+    }
+    if let Some(Ok(file)) = to.map(str::parse) {
+        let read = context.read();
+        let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
+        if !may_read(&read, &context.caller, &row)? {
+            return Err(Refusal::UnknownFile { file }.into());
+        }
+        row.avatars += 1;
+        put(context, row);
+    }
+    if let Some(Ok(file)) = from.map(str::parse) {
+        let mut row = context.read().require(at::File { file })?;
+        row.avatars -= 1;
+        put(context, row);
+    }
+    Ok(())
+}

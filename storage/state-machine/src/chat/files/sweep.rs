@@ -1,0 +1,102 @@
+//! Removes files that have had no references for a day, and releases the files of deleted rooms.
+
+use bincode::{Decode, Encode};
+
+use super::references;
+use crate::chat::contents;
+use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::FILES;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::SpaceId;
+
+/// The maximum number of files that one command releases, and also the maximum that it removes.
+const SWEPT_MAX: usize = 256;
+
+/// Runs one bounded step of the file sweep. The leader proposes it as root.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SweepFiles;
+
+impl Rules for SweepFiles {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: FILES,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
+        }
+        context.check_conditions(None)?;
+        if let Some(dropped) = dropped_room(&context.read())? {
+            let files: Vec<at::RoomFile> =
+                first(&context.read(), &KeyGroup::of::<at::RoomFile>(dropped.room), SWEPT_MAX)?;
+            if files.len() < SWEPT_MAX {
+                context.delete(dropped);
+            }
+            for at::RoomFile { room, file } in files {
+                references::release_from_room(context, room, file)?;
+            }
+            context.touch(Touched::Files);
+        }
+        for unnamed in overdue(&context.read(), context.now_ms(), SWEPT_MAX)? {
+            remove(context, unnamed)?;
+            context.touch(Touched::Files);
+        }
+        let more = is_sweep_due(&*context.state, context.space, context.now_ms())?;
+        Ok(Applied::new(Swept { more }))
+    }
+}
+
+/// Returns whether [`SweepFiles`] has work to do at `now_ms` on the replicated clock.
+pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Result<bool, Fatal> {
+    let read = Reader { view, space };
+    Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty())
+}
+
+fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result<(), Fatal> {
+    let place = at::File { file: unnamed.file };
+    let row = context.read().require(place)?;
+    context.delete(place);
+    context.delete(unnamed);
+    let place = at::Usage { user: row.sender };
+    // The sender may have been deleted.
+    if let Some(mut usage) = context.read().row(place)? {
+        usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
+        usage.files -= 1;
+        match usage.files {
+            0 => context.delete(place),
+            _ => context.put(place, &usage),
+        }
+    }
+    contents::release(context, row.file.content.digest)
+}
+
+fn dropped_room<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<at::DroppedRoom>, Fatal> {
+    Ok(first(read, &KeyGroup::all::<at::DroppedRoom>(), 1)?.pop())
+}
+
+fn overdue<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64, limit: usize) -> Result<Vec<at::Unnamed>, Fatal> {
+    let mut queue: Vec<at::Unnamed> = first(read, &KeyGroup::all::<at::Unnamed>(), limit)?;
+    queue.retain(|unnamed| unnamed.goes_ms <= now_ms);
+    Ok(queue)
+}
+
+fn first<K: for<'k> RowKey<'k>, V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    group: &KeyGroup,
+    limit: usize,
+) -> Result<Vec<K>, Fatal> {
+    let range = group.range(read.space);
+    let rows = read.view.scan(&range.start, &range.end, false, limit)?;
+    rows.iter().map(|(key, _)| K::decode(key)).collect()
+}

@@ -1,0 +1,260 @@
+//! Invitations. An invited user is not a member yet, but may join the room.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{Reader, ResolvedUser};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::MODERATION;
+use crate::engine::view::View;
+use crate::entity::{Role, RoomKind};
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::ids::{Revision, RoomId, UserId};
+use crate::moderation::bans;
+use crate::names;
+
+/// The maximum number of invitations per room, and also per user. Each of these lists is read or deleted in one step.
+pub const INVITATIONS_MAX: usize = 1000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct InvitationRow {
+    by: String,
+    at_ms: u64,
+    rev: Revision,
+}
+
+/// Indexes an invitation by user. The details are in the room's `InvitationRow`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct UserInvitationRow {}
+
+/// Invites a user, or withdraws the invitation. For callers who may add members. The invited user may also use it to
+/// decline.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Invite {
+    pub room: String,
+    pub user: String,
+    pub invited: bool,
+}
+
+impl Rules for Invite {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let Self {
+            room: room_name,
+            user,
+            invited,
+        } = self;
+        let read = context.read();
+        let found = read.require_room(&room_name)?;
+        let room = found.room;
+        let named = read.require_user(&user)?;
+        let now = read
+            .row(at::Invitation { room, user: named.id })?
+            .map(|invitation| invitation.rev);
+        if !invited {
+            if now.is_none() {
+                let user = named.name;
+                return Err(Refusal::NotInvited { user, room: room_name }.into());
+            }
+            if context.caller.id != named.id {
+                RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_set_role(
+                    false,
+                    None,
+                    Role::Member,
+                    false,
+                )?;
+            }
+            context.check_conditions(now)?;
+            delete(context, (room, &room_name), named.id)?;
+            return Ok(Applied::new(Changed));
+        }
+        RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_set_role(false, None, Role::Member, false)?;
+        blocks::check(&read, &context.caller, &named)?;
+        context.check_conditions(now)?;
+        if found.kind == RoomKind::Direct {
+            return Err(Refusal::FixedMembers { room: room_name }.into());
+        }
+        if now.is_some() || read.member(room, named.id, &named.name)?.is_some() {
+            return Ok(Applied::new(Changed));
+        }
+        bans::check_target(context, &room_name, &found, &named)?;
+        let ResolvedUser { id: user, .. } = named;
+        for group in [
+            KeyGroup::of::<at::Invitation>(room),
+            KeyGroup::of::<at::UserInvitation>(user),
+        ] {
+            let range = group.range(context.space);
+            if context
+                .state
+                .scan(&range.start, &range.end, false, INVITATIONS_MAX)?
+                .len()
+                == INVITATIONS_MAX
+            {
+                let invitations_max = INVITATIONS_MAX as u64;
+                return Err(Refusal::TooManyInvitations { invitations_max }.into());
+            }
+        }
+        let row = InvitationRow {
+            by: context.caller.name.clone(),
+            at_ms: context.wall_ms,
+            rev: context.rev,
+        };
+        context.put(at::Invitation { room, user }, &row);
+        context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
+        notify(context, user, room_name, true)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Deletes an invitation that was accepted, declined or withdrawn. Returns false if the user was not invited.
+pub(crate) fn delete<V: View>(
+    context: &mut Context<'_, V>,
+    (room, room_name): (RoomId, &str),
+    user: UserId,
+) -> Result<bool, Fatal> {
+    let place = at::Invitation { room, user };
+    if context.read().row(place)?.is_none() {
+        return Ok(false);
+    }
+    context.delete(place);
+    context.delete(at::UserInvitation { user, room });
+    notify(context, user, room_name.to_owned(), false)?;
+    Ok(true)
+}
+
+/// Deletes all invitations to a room that is being deleted.
+pub(crate) fn delete_for_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    room_name: &str,
+) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::Invitation>(room).range(context.space);
+    for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
+        delete(context, (room, room_name), at::Invitation::decode(&key)?.user)?;
+    }
+    Ok(())
+}
+
+/// Deletes the rooms' invitations for a user who is being deleted.
+pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);
+    for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
+        let at::UserInvitation { room, .. } = RowKey::decode(&key)?;
+        context.delete(at::Invitation { room, user });
+    }
+    Ok(())
+}
+
+fn notify<V: View>(context: &mut Context<'_, V>, user: UserId, room: String, invited: bool) -> Result<(), Fatal> {
+    private_events::record(context, user, PrivateEvent::Invitation { room, invited })?;
+    context.touch(Touched::Invitation { user });
+    Ok(())
+}
+
+/// Lists the users who are invited to a room. For callers who may invite.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListInvited {
+    pub room: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Invited {
+    pub user: String,
+    pub by: String,
+    pub at_ms: u64,
+}
+
+impl TypedQuery for ListInvited {
+    type Answer = Vec<Invited>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invited>, Stop> {
+        let found = read.require_room(&self.room)?;
+        RoomAccess::of(read, who, &self.room, &found)?.check_set_role(false, None, Role::Member, false)?;
+        let range = KeyGroup::of::<at::Invitation>(found.room).range(read.space);
+        let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
+        let invited = rows.iter().map(|(key, value)| {
+            let user = read.row(at::User {
+                user: at::Invitation::decode(key)?.user,
+            })?;
+            let InvitationRow { by, at_ms, .. } = InvitationRow::from_bytes(value)?;
+            Ok(user.map(|row| Invited {
+                user: row.name,
+                by,
+                at_ms,
+            }))
+        });
+        Ok(invited.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
+    }
+}
+
+/// Lists the caller's invitations.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListInvitations;
+
+/// An invitation as the invited user sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Invitation {
+    pub room: String,
+    pub kind: RoomKind,
+    pub title: Option<String>,
+    pub by: String,
+    pub at_ms: u64,
+}
+
+impl TypedQuery for ListInvitations {
+    type Answer = Vec<Invitation>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invitation>, Stop> {
+        Ok(of_user(read, who.id)?)
+    }
+}
+
+fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Invitation>, Fatal> {
+    let range = KeyGroup::of::<at::UserInvitation>(user).range(read.space);
+    let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
+    let invitations = rows.iter().map(|(key, _)| {
+        let at::UserInvitation { room, .. } = RowKey::decode(key)?;
+        let InvitationRow { by, at_ms, .. } = read.require(at::Invitation { room, user })?;
+        let row = read.room(room)?;
+        Ok(Invitation {
+            room: row.name,
+            kind: row.kind,
+            title: row.title,
+            by,
+            at_ms,
+        })
+    });
+    invitations.collect()
+}

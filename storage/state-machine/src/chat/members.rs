@@ -1,0 +1,435 @@
+//! The members of a room and their roles. A direct room's members are fixed, and a room that has an owner must keep at
+//! least one. A command that would break either rule is refused as a conflict.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::chat::invitations;
+use crate::engine::apply::{
+    Applied, Changed, CommandProperties, Context, Deleted, Idempotent, Joined, ReplayContext, RoomAccess, Rules,
+};
+use crate::engine::codec::Since;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::ResolvedUser;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
+use crate::engine::version::{MODERATION, VERSION_FIRST};
+use crate::engine::view::View;
+use crate::entity::{Member, Role, RoomKind, UserRole};
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::moderation::bans;
+use crate::names;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutMember {
+    pub room: String,
+    pub user: String,
+    /// If `None`, a new member gets the role `member` and an existing member keeps their role.
+    pub role: Option<Role>,
+}
+
+impl Rules for PutMember {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Joined>, Stop> {
+        put(context, self)
+    }
+}
+
+impl Idempotent for PutMember {
+    fn to_record(Joined { member, created }: &Joined, _now_ms: u64) -> StoredResult {
+        StoredResult::Member {
+            role: member.role,
+            joined_at_ms: member.joined_at_ms,
+            joined_seq: member.joined_seq,
+            rev: member.rev,
+            created: *created,
+        }
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Joined, Stop> {
+        let StoredResult::Member {
+            role,
+            joined_at_ms,
+            joined_seq,
+            rev,
+            created,
+        } = kept
+        else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        let called = now.read().user_named(&self.user)?;
+        let member = Member {
+            user: called.map_or_else(|| self.user.clone(), |user| user.name),
+            role,
+            joined_at_ms,
+            joined_seq,
+            rev,
+        };
+        Ok(Joined { member, created })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RemoveMember {
+    pub room: String,
+    pub user: String,
+}
+
+impl Rules for RemoveMember {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        remove(context, &self.room, &self.user)
+    }
+}
+
+/// Turns the caller's notifications from a room off or on.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct MuteRoom {
+    pub room: String,
+    pub muted: bool,
+}
+
+impl Rules for MuteRoom {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let read = context.read();
+        let found = read.require_room(&self.room)?;
+        bans::check(&read, &context.caller, &self.room, &found)?;
+        let room = found.room;
+        let (user, name) = (context.caller.id, context.caller.name.clone());
+        let Some(member) = read.member(room, user, &name)? else {
+            return Err(Refusal::NotAMember { room: self.room }.into());
+        };
+        context.check_conditions(Some(member.rev))?;
+        if member.muted.0 != self.muted {
+            let muted = Since(self.muted);
+            context.put(at::Member { room, user: &name }, &MemberRow { muted, ..member });
+            let mut tail = context.read().tail(room)?;
+            tail.feed_rev = Since(context.rev);
+            context.put(at::RoomTail { room }, &tail);
+            context.touch(Touched::Receipt { room, user });
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Checks that the caller may send a typing indicator to a room, which takes the same right as sending a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CheckTyping {
+    pub room: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Typist {
+    pub room: RoomId,
+    pub user: String,
+    /// The number of members in the room.
+    pub members: u64,
+}
+
+impl TypedQuery for CheckTyping {
+    type Answer = Typist;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Typist, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        blocks::check_direct(read, who, &found)?;
+        let room = found.room;
+        Ok(Typist {
+            room,
+            user: who.name.clone(),
+            members: read.tail(room)?.members,
+        })
+    }
+}
+
+/// Lists the members of a room, ordered by name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListMembers {
+    pub room: String,
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl TypedQuery for ListMembers {
+    type Answer = ListPage<Member>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Member>, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let room = found.room;
+        let after = self
+            .after
+            .as_deref()
+            .map(|user| at::Member { room, user }.encode(read.space));
+        let member = |key: &[u8], value: &[u8]| {
+            let at::Member { user, .. } = RowKey::decode(key)?;
+            Ok(Some(MemberRow::from_bytes(value)?.entity(user.to_owned())))
+        };
+        let members = list(
+            read,
+            KeyGroup::of::<at::Member>(room),
+            after,
+            self.limit,
+            member,
+            |last| last.user.clone(),
+        )?;
+        Ok(members)
+    }
+}
+
+// ---- Helpers ----
+
+fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Applied<Joined>, Stop> {
+    let PutMember {
+        room: room_name,
+        user,
+        role,
+    } = command;
+    let room_name = room_name.as_str();
+    let read = context.read();
+    let found = read.require_room(room_name)?;
+    let room = found.room;
+    let ResolvedUser { id, name: user, .. } = read.require_user(&user)?;
+    let now = read.member(room, id, &user)?;
+    let now_role = now.map(|member| member.role);
+    let wanted = role.or(now_role).unwrap_or(Role::Member);
+    let is_invited = now.is_none() && read.row(at::Invitation { room, user: id })?.is_some();
+    let is_self = context.caller.id == id;
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_set_role(is_self, now_role, wanted, is_invited)?;
+    let added = (now.is_none() && !is_self).then(|| ResolvedUser {
+        id,
+        name: user.clone(),
+        role: UserRole::User,
+    });
+    if let Some(added) = &added {
+        blocks::check(&read, &context.caller, added)?;
+    }
+    context.check_conditions(now.map(|member| member.rev))?;
+    if let Some(added) = &added {
+        bans::check_target(context, room_name, &found, added)?;
+    }
+
+    if let Some(now) = now
+        && now.role == wanted
+    {
+        return Ok(Applied::new(Joined {
+            member: now.entity(user),
+            created: false,
+        }));
+    }
+    if found.kind == RoomKind::Direct {
+        return Err(fixed_members(room_name).into());
+    }
+    let mut tail = read.tail(room)?;
+    if now_role == Some(Role::Owner) {
+        tail.owners -= 1;
+        if tail.owners == 0 {
+            return Err(last_owner(room_name, &user).into());
+        }
+    }
+    if wanted == Role::Owner {
+        tail.owners += 1;
+    }
+    let member = match now {
+        Some(now) => MemberRow {
+            role: wanted,
+            rev: context.rev,
+            ..now
+        },
+        None => {
+            tail.members += 1;
+            context.put(
+                at::UserRoom {
+                    user: id,
+                    room: room_name,
+                },
+                &UserRoomRow { room },
+            );
+            new_member_row(context, id, wanted, &tail)
+        }
+    };
+    tail.rev = context.rev;
+    context.put(at::Member { room, user: &user }, &member);
+    context.put(at::RoomTail { room }, &tail);
+    context.emit_and_record(
+        room,
+        EventBody::Member {
+            user: user.clone(),
+            role: Some(wanted),
+        },
+    )?;
+    if now.is_none() {
+        context.touch(Touched::Joined { room, user: id });
+    }
+    if is_invited {
+        invitations::delete(context, (room, room_name), id)?;
+    }
+    Ok(Applied::new(Joined {
+        member: member.entity(user),
+        created: now.is_none(),
+    }))
+}
+
+/// Returns the row of a new member, for whom all earlier messages count as read.
+pub(crate) fn new_member_row<V: View>(
+    context: &Context<'_, V>,
+    user: UserId,
+    role: Role,
+    tail: &RoomTailRow,
+) -> MemberRow {
+    MemberRow {
+        user,
+        role,
+        joined_at_ms: context.wall_ms,
+        joined_seq: tail.last_seq,
+        rev: context.rev,
+        muted: Since(false),
+        joined_rev: context.since(context.rev),
+        read: context.since(tail.last_seq),
+        read_count: tail.count,
+        delivered: Since(Seq(0)),
+        receipt_rev: Since(Revision(0)),
+    }
+}
+
+fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) -> Result<Applied<Deleted>, Stop> {
+    let read = context.read();
+    let found = read.require_room(room_name)?;
+    let room = found.room;
+    let ResolvedUser { id, name, .. } = read.require_user(user)?;
+    let user = name.as_str();
+    let Some(member) = read.member(room, id, user)? else {
+        let (user, room) = (user.to_owned(), room_name.to_owned());
+        return Err(Refusal::NotInRoom { user, room }.into());
+    };
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_remove(context.caller.id == id, member.role)?;
+    context.check_conditions(Some(member.rev))?;
+    if found.kind == RoomKind::Direct {
+        return Err(fixed_members(room_name).into());
+    }
+    end_membership(context, room, room_name, user, false)?;
+    context.delete(at::UserRoom {
+        user: id,
+        room: room_name,
+    });
+    context.emit_and_record(
+        room,
+        EventBody::Member {
+            user: user.to_owned(),
+            role: None,
+        },
+    )?;
+    private_events::record(
+        context,
+        id,
+        PrivateEvent::Left {
+            room: room_name.to_owned(),
+        },
+    )?;
+    context.touch(Touched::Left { room, user: id });
+    Ok(Applied::new(Deleted))
+}
+
+/// Ends a membership. The calling code must update the user's index of rooms and emit the event. Refuses to remove the
+/// last owner unless `may_be_last` is set.
+pub(crate) fn end_membership<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    room_name: &str,
+    user: &str,
+    may_be_last: bool,
+) -> Result<(), Stop> {
+    let read = context.read();
+    let member: MemberRow = read.require(at::Member { room, user })?;
+    let mut tail = read.tail(room)?;
+    if member.role == Role::Owner {
+        tail.owners -= 1;
+        if tail.owners == 0 && !may_be_last {
+            return Err(last_owner(room_name, user).into());
+        }
+    }
+    tail.members -= 1;
+    tail.rev = context.rev;
+    context.put(at::RoomTail { room }, &tail);
+    context.delete(at::Member { room, user });
+    // The member's thread receipts and mentions end with the membership.
+    context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, member.user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;
+    Ok(())
+}
+
+/// Moves a membership to the user's new name and emits the event.
+pub(crate) fn rename<V: View>(context: &mut Context<'_, V>, room: RoomId, from: &str, to: &str) -> Result<(), Stop> {
+    let member: MemberRow = context.read().require(at::Member { room, user: from })?;
+    let member = MemberRow {
+        rev: context.rev,
+        ..member
+    };
+    context.delete(at::Member { room, user: from });
+    context.put(at::Member { room, user: to }, &member);
+    let (user, from, role) = (to.to_owned(), from.to_owned(), member.role);
+    context.emit_and_record(room, EventBody::Renamed { user, from, role })?;
+    Ok(())
+}
+
+fn last_owner(room: &str, user: &str) -> Refusal {
+    let (user, room) = (user.to_owned(), room.to_owned());
+    Refusal::LastOwner { user, room }
+}
+
+fn fixed_members(room: &str) -> Refusal {
+    Refusal::FixedMembers { room: room.to_owned() }
+}

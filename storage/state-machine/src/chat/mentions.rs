@@ -1,0 +1,275 @@
+//! Mentions of users in messages. Each mention has a row, so unread mentions can be counted without reading the
+//! messages. A mention of the whole room is a single row.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::engine::apply::{Context, RoomAccess};
+use crate::engine::keys::{RowKey, at};
+use crate::engine::read::{Reader, ResolvedUser};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::RoomNameRow;
+use crate::engine::version::THREAD_MENTIONS;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, Seq, UserId};
+use crate::names;
+
+/// The maximum number of users that one message may mention.
+pub const MENTIONS_MAX: usize = 50;
+/// A user's unread mentions in a room are counted up to this limit.
+pub const MENTIONS_COUNTED_MAX: usize = 100;
+
+/// The stored marker for a mention of the whole room. No name can contain this character.
+const WHOLE_ROOM: &str = "/";
+
+/// The users that a message mentions.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub enum Mentions {
+    #[default]
+    Nobody,
+    /// Everybody in the room. Only its owners and moderators may use this.
+    Room,
+    Users(Vec<String>),
+}
+
+impl Mentions {
+    /// Parses the form that is stored in a message: names separated by spaces, or the marker for the whole room.
+    pub fn of_text(text: Option<&str>) -> Self {
+        match text {
+            None => Mentions::Nobody,
+            Some(WHOLE_ROOM) => Mentions::Room,
+            Some(names) => Mentions::Users(names.split(' ').map(str::to_owned).collect()),
+        }
+    }
+
+    /// Validates the mentions without reading the state. `is_answer` is true for a reply in a thread.
+    pub fn check(&self, is_answer: bool) -> Result<(), Rejection> {
+        let refused = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
+        let users = match self {
+            Mentions::Room if is_answer => {
+                return refused("a reply in a thread cannot mention the whole room".to_owned());
+            }
+            Mentions::Nobody | Mentions::Room => return Ok(()),
+            Mentions::Users(users) => users,
+        };
+        if users.len() > MENTIONS_MAX {
+            return refused(format!(
+                "a message may mention at most {MENTIONS_MAX} users; use \"room\" to mention everybody"
+            ));
+        }
+        users.iter().try_for_each(|name| names::check("mentions", name))
+    }
+}
+
+/// Records that a message mentions a user. All of the data is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct MentionRow {}
+
+/// Like `MentionRow`, but keyed by thread. Only replies in a thread have one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ThreadMentionRow {}
+
+/// The location of a message.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MessageLocation {
+    pub(crate) room: RoomId,
+    pub(crate) thread: Option<Seq>,
+    pub(crate) seq: Seq,
+}
+
+impl MessageLocation {
+    /// Returns the key of the mention in the index by thread. `None` if the message is not in a thread, mentions the
+    /// whole room, or the cluster version has no such index.
+    fn thread_key(self, user: UserId, version: u32) -> Option<at::ThreadMention> {
+        let Self { room, thread, seq } = self;
+        let thread = thread.filter(|_| version >= THREAD_MENTIONS && user != UserId::ROOT)?;
+        Some(at::ThreadMention {
+            room,
+            user,
+            thread,
+            seq,
+        })
+    }
+}
+
+/// The mentions of a message, resolved to users.
+pub(crate) struct ResolvedMentions {
+    /// The form that is stored in the message: see [`Mentions::of_text`].
+    pub(crate) text: Option<String>,
+    pub(crate) users: Vec<UserId>,
+}
+
+/// Refuses a mention of the whole room unless the caller is an owner or a moderator.
+pub(crate) fn check_mention_room<'m, V: View>(
+    context: &Context<'_, V>,
+    room_name: &str,
+    found: &RoomNameRow,
+    mut mentions: impl Iterator<Item = &'m Mentions>,
+) -> Result<(), Stop> {
+    match mentions.any(|mentions| *mentions == Mentions::Room) {
+        true => RoomAccess::of(&context.read(), &context.caller, room_name, found)?.check_mention_room(),
+        false => Ok(()),
+    }
+}
+
+/// Resolves the mentions of a message to members of the room. An imported message keeps its original names, even those
+/// of non-members.
+pub(crate) fn resolve<V: View>(
+    context: &Context<'_, V>,
+    room_name: &str,
+    found: &RoomNameRow,
+    mentions: Mentions,
+    is_import: bool,
+) -> Result<ResolvedMentions, Stop> {
+    let read = context.read();
+    let users = match mentions {
+        Mentions::Nobody => Vec::new(),
+        Mentions::Room => {
+            return Ok(ResolvedMentions {
+                text: Some(WHOLE_ROOM.to_owned()),
+                users: vec![UserId::ROOT],
+            });
+        }
+        Mentions::Users(users) => users,
+    };
+    let mut called: Vec<ResolvedUser> = Vec::with_capacity(users.len());
+    let mut names: Vec<String> = Vec::with_capacity(users.len());
+    for user in users {
+        let named = read.user_named(&user)?;
+        let member = match &named {
+            Some(named) => read.member(found.room, named.id, &named.name)?,
+            None => None,
+        };
+        if let Some(named) = &named
+            && !is_import
+            && blocks::is_blocked(&read, context.caller.id, named.id)?
+        {
+            // This user has blocked the sender. Drop the mention without an error, which would reveal the block.
+            continue;
+        }
+        match named.filter(|_| member.is_some()) {
+            // Two names may belong to the same user.
+            Some(named) if called.contains(&named) => {}
+            Some(named) => {
+                names.push(if is_import { user } else { named.name.clone() });
+                called.push(named);
+            }
+            None if is_import => names.push(user),
+            None => {
+                let room = room_name.to_owned();
+                return Err(Refusal::MentionOfNonMember { user, room }.into());
+            }
+        }
+    }
+    let users = called.into_iter().map(|named| named.id).collect();
+    Ok(ResolvedMentions {
+        text: (!names.is_empty()).then(|| names.join(" ")),
+        users,
+    })
+}
+
+/// Writes a mention row for each mentioned user except the sender.
+pub(crate) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    sender: UserId,
+    called: &ResolvedMentions,
+) {
+    let MessageLocation { room, seq, .. } = site;
+    for user in called.users.iter().copied() {
+        if user == UserId::ROOT || user != sender {
+            context.put(at::Mention { room, user, seq }, &MentionRow {});
+            if let Some(key) = site.thread_key(user, context.version) {
+                context.put(key, &ThreadMentionRow {});
+            }
+        }
+    }
+}
+
+/// Like `put`, for an existing message. Also notes in the journal that the users' unread counts have changed.
+pub(crate) fn add_to_existing<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    sender: UserId,
+    called: &ResolvedMentions,
+) {
+    put(context, site, sender, called);
+    for user in &called.users {
+        touch_unread(context, site, *user);
+    }
+}
+
+/// Removes all mentions of a message, and notes in the journal that the users' unread counts have changed.
+pub(crate) fn remove_all<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    kept: Option<&str>,
+) -> Result<(), Fatal> {
+    let MessageLocation { room, seq, .. } = site;
+    for user in mentioned_users(&context.read(), kept)? {
+        if context.read().row(at::Mention { room, user, seq })?.is_some() {
+            delete(context, site, user);
+            touch_unread(context, site, user);
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the rows of one mention.
+pub(crate) fn delete<V: View>(context: &mut Context<'_, V>, site: MessageLocation, user: UserId) {
+    let MessageLocation { room, seq, .. } = site;
+    context.delete(at::Mention { room, user, seq });
+    if let Some(key) = site.thread_key(user, context.version) {
+        context.delete(key);
+    }
+}
+
+fn touch_unread<V: View>(
+    context: &mut Context<'_, V>,
+    MessageLocation { room, seq, .. }: MessageLocation,
+    user: UserId,
+) {
+    context.touch(match user {
+        UserId::ROOT => Touched::Unread { room, seq },
+        user => Touched::Receipt { room, user },
+    });
+}
+
+/// Resolves the stored mentions of a message to user ids. Names that belong to no user are skipped.
+pub(crate) fn mentioned_users<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    kept: Option<&str>,
+) -> Result<Vec<UserId>, Fatal> {
+    match Mentions::of_text(kept) {
+        Mentions::Nobody => Ok(Vec::new()),
+        Mentions::Room => Ok(vec![UserId::ROOT]),
+        Mentions::Users(users) => {
+            let ids = users
+                .iter()
+                .map(|name| Ok(read.user_named(name)?.map(|named| named.id)));
+            ids.filter_map(Result::transpose).collect()
+        }
+    }
+}
+
+/// Counts the messages after the seq `behind` that mention the member, up to [`MENTIONS_COUNTED_MAX`].
+pub(crate) fn count<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+    behind: Seq,
+) -> Result<u64, Fatal> {
+    let mut count = 0;
+    for user in [UserId::ROOT, user] {
+        let place = |seq| at::Mention { room, user, seq }.encode(read.space);
+        let (from, to) = (place(Seq(behind.0 + 1)), place(Seq(u64::MAX)));
+        read.view
+            .visit(&from, &to, false, MENTIONS_COUNTED_MAX - count, &mut |_, _| {
+                count += 1;
+                Ok(())
+            })?;
+    }
+    Ok(count as u64)
+}

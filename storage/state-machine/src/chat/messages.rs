@@ -1,0 +1,468 @@
+//! Sending messages. A send reads and writes a constant number of small rows for each message, whatever the room's
+//! size, history or number of members.
+//!
+//! Conditions apply to the room: `If-Match` sends only if nothing in the room has changed since that revision, and
+//! `If-None-Match: *` never sends, because the room exists.
+
+use std::collections::BTreeSet;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::chat::files::{self, FileId};
+use crate::chat::mentions::{Mentions, MessageLocation};
+use crate::chat::{mentions, push, receipts, threads};
+use crate::engine::apply::{
+    Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, Sent, SentBatch,
+};
+use crate::engine::codec::Since;
+use crate::engine::keys::at;
+use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{
+    ClientIdRow, MessageHead, MessageRevisionRow, MessageRow, RoomNameRow, RoomTailRow, StoredResult,
+};
+use crate::engine::version::{RECEIPTS, VERSION_FIRST};
+use crate::engine::view::View;
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
+use crate::{fields, names};
+
+const KIND_DEFAULT: &str = "text";
+/// The kind of system notices, such as a join or a new title. They never count as unread.
+pub(crate) const KIND_SYSTEM: &str = "system";
+
+/// Sends one message, or a batch atomically. A batch is one change and takes one revision.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SendMessages {
+    pub room: String,
+    pub messages: Vec<NewMessage>,
+    /// Answer with [`SendResponse::Batch`] even for one message.
+    pub batch: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub struct NewMessage {
+    pub text: String,
+    /// 1–128 bytes; deduplicates per sender and room.
+    pub client_id: Option<String>,
+    /// Defaults to `text`.
+    pub kind: Option<String>,
+    pub reply_to: Option<Seq>,
+    /// A JSON object as text.
+    pub attributes: Option<String>,
+    /// For imports, by admins and root only. The sender must be an existing user or `root`.
+    pub sender: Option<String>,
+    /// For imports, by admins and root only.
+    pub sent_at_ms: Option<u64>,
+    /// The root message of the thread, if this is a reply in a thread.
+    pub thread: Since<4, Option<Seq>>,
+    pub mentions: Since<4, Mentions>,
+    /// The attached files. The caller must be allowed to read them.
+    pub files: Since<4, Vec<FileId>>,
+}
+
+impl NewMessage {
+    fn check(&mut self) -> Result<(), Rejection> {
+        fields::text(&self.text)?;
+        fields::optional(&self.client_id, fields::client_id)?;
+        fields::optional(&self.kind, fields::kind)?;
+        fields::optional(&self.sender, |name| names::check("sender", name))?;
+        self.sent_at_ms.map_or(Ok(()), fields::sent_at_ms)?;
+        if self.reply_to.is_some_and(|seq| seq.0 == 0) {
+            return Err(Rejection::new(Code::BadRequest, "reply_to: must be at least 1"));
+        }
+        self.mentions.0.check(self.thread.0.is_some())?;
+        files::check_list(&self.files.0)?;
+        if let Some(text) = &mut self.attributes {
+            *text = fields::canonical_attributes(text, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+        }
+        Ok(())
+    }
+}
+
+impl SendMessages {
+    /// Applies the smaller limit on attributes of cluster versions before [`RECEIPTS`]. All nodes must apply it while
+    /// the cluster may contain an older build. Call it after the command's own check.
+    pub(crate) fn check_before_receipts(&self) -> Result<(), Rejection> {
+        let mut attributes = self.messages.iter().filter_map(|message| message.attributes.as_deref());
+        attributes.try_for_each(|text| fields::attributes_bytes(text, ATTRIBUTES_BYTES_MAX))
+    }
+}
+
+impl Rules for SendMessages {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let too_large = |detail| Err(Rejection::new(Code::TooLarge, detail));
+        names::check("room", &self.room)?;
+        let count = self.messages.len();
+        if count == 0 || (!self.batch && count > 1) {
+            let detail = "a batch must have at least one message, and a single send exactly one";
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        if count > BATCH_MESSAGES_MAX {
+            return too_large(format!(
+                "a batch may have at most {BATCH_MESSAGES_MAX} messages, but this one has {count}"
+            ));
+        }
+        self.messages.iter_mut().try_for_each(NewMessage::check)?;
+        if self.messages.iter().map(|message| message.text.len()).sum::<usize>() > BODY_BYTES_MAX {
+            return too_large(format!("a batch may have at most {BODY_BYTES_MAX} bytes of text"));
+        }
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SendResponse>, Stop> {
+        send(context, self)
+    }
+}
+
+impl Idempotent for SendMessages {
+    fn to_record(answer: &SendResponse, _now_ms: u64) -> StoredResult {
+        match answer {
+            SendResponse::One(sent) => StoredResult::Sent {
+                seq: sent.seq,
+                rev: sent.rev,
+                sent_at_ms: sent.sent_at_ms,
+            },
+            SendResponse::Batch(sent) => StoredResult::SentBatch {
+                runs: runs(&sent.seqs),
+                rev: sent.rev,
+            },
+        }
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<SendResponse, Stop> {
+        let room = self.room.clone();
+        match kept {
+            StoredResult::Sent { seq, rev, sent_at_ms } => {
+                let named = self.messages.first().and_then(|message| message.sender.as_ref());
+                Ok(SendResponse::One(Sent {
+                    room,
+                    seq,
+                    rev,
+                    sent_at_ms,
+                    sender: named.unwrap_or(&now.who.name).clone(),
+                }))
+            }
+            StoredResult::SentBatch { runs, rev } => {
+                let runs = runs.iter();
+                let seqs = runs
+                    .flat_map(|(first, count)| (first.0..first.0 + count).map(Seq))
+                    .collect();
+                Ok(SendResponse::Batch(SentBatch { room, seqs, rev }))
+            }
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+/// Compresses seqs into runs of consecutive numbers, each as (first, count).
+fn runs(seqs: &[Seq]) -> Vec<(Seq, u64)> {
+    let mut runs: Vec<(Seq, u64)> = Vec::new();
+    for seq in seqs {
+        match runs.last_mut() {
+            Some((first, count)) if first.0 + *count == seq.0 => *count += 1,
+            _ => runs.push((*seq, 1)),
+        }
+    }
+    runs
+}
+
+// ---- Helpers ----
+
+fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<Applied<SendResponse>, Stop> {
+    let SendMessages {
+        room: room_name,
+        messages,
+        batch,
+    } = command;
+    let (needed, version) = (RECEIPTS, context.version);
+    let is_new = |message: &NewMessage| {
+        message.thread != Since(None) || message.mentions != Since(Mentions::Nobody) || !message.files.0.is_empty()
+    };
+    if version < needed && messages.iter().any(is_new) {
+        return Err(Refusal::VersionTooLow { needed, version }.into());
+    }
+    let read = context.read();
+    let found = read.require_room(&room_name)?;
+    read.check_room_access(&context.caller, &room_name, &found)?;
+    blocks::check_direct(&read, &context.caller, &found)?;
+    let imports = messages
+        .iter()
+        .any(|message| message.sender.is_some() || message.sent_at_ms.is_some());
+    if imports && !context.caller.is_admin() {
+        return Err(PrivilegedAction::SendForOthers.into());
+    }
+    let mentions = messages.iter().map(|message| &message.mentions.0);
+    mentions::check_mention_room(context, &room_name, &found, mentions)?;
+    let room = found.room;
+    let before = read.tail(room)?;
+    context.check_conditions(Some(before.rev))?;
+
+    let mut tail = before;
+    let mut sent = Vec::with_capacity(messages.len());
+    // Users whose unread counts change in a way that clients cannot derive from the new messages.
+    let mut recounted: BTreeSet<UserId> = BTreeSet::new();
+    let mut forwarded = 0;
+    for message in messages {
+        sent.push(send_one(
+            context,
+            (&room_name, &found),
+            &mut tail,
+            message,
+            &mut recounted,
+            &mut forwarded,
+        )?);
+    }
+    if !recounted.is_empty() {
+        tail.feed_rev = Since(context.rev);
+    }
+    for user in recounted {
+        context.touch(Touched::Receipt { room, user });
+    }
+
+    let replayed = tail == before;
+    if !replayed {
+        tail.rev = context.rev;
+        context.put(at::RoomTail { room }, &tail);
+        let first = Seq(before.last_seq.0 + 1);
+        context.emit(
+            room,
+            EventBody::Messages {
+                first,
+                last: tail.last_seq,
+            },
+        );
+    }
+    let rev = sent
+        .iter()
+        .map(|sent| sent.rev)
+        .max()
+        .expect("a checked command has at least one message");
+    let answer = if batch {
+        SendResponse::Batch(SentBatch {
+            room: room_name,
+            seqs: sent.iter().map(|sent| sent.seq).collect(),
+            rev,
+        })
+    } else {
+        let StoredMessage {
+            seq,
+            rev,
+            sent_at_ms,
+            sender,
+        } = sent.swap_remove(0);
+        SendResponse::One(Sent {
+            room: room_name,
+            seq,
+            rev,
+            sent_at_ms,
+            sender,
+        })
+    };
+    Ok(Applied { answer, replayed })
+}
+
+/// A stored message: either a new one, or an earlier one with the same client id.
+struct StoredMessage {
+    seq: Seq,
+    rev: Revision,
+    sent_at_ms: u64,
+    sender: String,
+}
+
+fn send_one<V: View>(
+    context: &mut Context<'_, V>,
+    (room_name, found): (&str, &RoomNameRow),
+    tail: &mut RoomTailRow,
+    message: NewMessage,
+    recounted: &mut BTreeSet<UserId>,
+    forwarded: &mut u64,
+) -> Result<StoredMessage, Stop> {
+    let room = found.room;
+    let (sender, present_name) = match message.sender {
+        None => (context.caller.clone(), None),
+        Some(name) => sender_named(context, name)?,
+    };
+    if let Some(client_id) = &message.client_id {
+        let key = at::ClientId {
+            room,
+            sender: sender.id,
+            client_id,
+        };
+        if let Some(ClientIdRow { seq }) = context.read_uncached(key)?
+            && seq >= tail.first_seq
+        {
+            return find_duplicate(context, room, seq, client_id, &message.text, &message.files.0);
+        }
+    }
+    if let Some(reply_to) = message.reply_to
+        && !(tail.first_seq..=tail.last_seq).contains(&reply_to)
+    {
+        return Err(Refusal::UnknownReplyTo { seq: reply_to }.into());
+    }
+    if let Some(thread) = message.thread.0 {
+        threads::check(context, room, tail, thread)?;
+    }
+
+    let kind = message.kind.unwrap_or_else(|| KIND_DEFAULT.to_owned());
+    let counts = context.version >= RECEIPTS
+        && message.sent_at_ms.is_none()
+        && message.thread.0.is_none()
+        && kind != KIND_SYSTEM;
+    if tail.uncounted_through.0.is_none() {
+        tail.uncounted_through = context.since(Some(tail.last_seq));
+    }
+    tail.count.0 += u64::from(counts);
+    let seq = Seq(tail.last_seq.0 + 1);
+    let sent_at_ms = message.sent_at_ms.unwrap_or(context.wall_ms);
+    tail.last_seq = seq;
+    tail.sent_at_max_ms = tail.sent_at_max_ms.max(sent_at_ms);
+    if let Some(client_id) = &message.client_id {
+        context.put(
+            at::ClientId {
+                room,
+                sender: sender.id,
+                client_id,
+            },
+            &ClientIdRow { seq },
+        );
+    }
+    let called = mentions::resolve(
+        context,
+        room_name,
+        found,
+        message.mentions.0,
+        message.sent_at_ms.is_some(),
+    )?;
+    let is_import = message.sent_at_ms.is_some();
+    if counts || (message.thread.0.is_some() && !is_import) {
+        let thread = message.thread.0;
+        mentions::put(context, MessageLocation { room, thread, seq }, sender.id, &called);
+    } else if message.thread.0.is_some() {
+        // An imported reply adds no unread mentions. Clients cannot see that from the message, so send them the counts.
+        recounted.extend(&called.users);
+        push::mark_imported_reply(context, room, seq)?;
+    }
+    let name = present_name.as_ref().unwrap_or(&sender.name);
+    if let Some(thread) = message.thread.0 {
+        if threads::add_reply(context, (room, tail), thread, seq, (sender.id, name))? {
+            recounted.insert(sender.id);
+        }
+    } else if counts {
+        receipts::read_by_sender(context, room, sender.id, tail)?;
+    }
+    let row = MessageRow {
+        head: MessageHead {
+            created_rev: context.rev,
+            sent_at_max_ms: tail.sent_at_max_ms,
+        },
+        rev: context.rev,
+        sent_at_ms,
+        sender: sender.id,
+        sender_name: sender.name,
+        kind,
+        client_id: message.client_id,
+        reply_to: message.reply_to,
+        attributes: message.attributes,
+        text: Some(message.text),
+        edited_at_ms: None,
+        redacted_at_ms: None,
+        thread: message.thread,
+        mentions: Since(called.text),
+        count: tail.count,
+        files: Since(files::add_references(context, room, &message.files.0, forwarded)?),
+    };
+    context.put(at::Message { room, seq }, &row);
+    Ok(StoredMessage {
+        seq,
+        rev: context.rev,
+        sent_at_ms,
+        sender: row.sender_name,
+    })
+}
+
+/// Returns the earlier message with this client id. Refuses the send if its text or files differ.
+fn find_duplicate<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    client_id: &str,
+    text: &str,
+    files: &[FileId],
+) -> Result<StoredMessage, Stop> {
+    let row: MessageRow = context
+        .read_uncached(at::Message { room, seq })?
+        .ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
+    if original_text(context, room, seq, &row)?.is_some_and(|first| first != text) {
+        let client_id = client_id.to_owned();
+        return Err(Refusal::ClientIdUsed { client_id, seq }.into());
+    }
+    if row.text.is_some() && !files::are_same(&context.read(), &row.files.0, files)? {
+        let client_id = client_id.to_owned();
+        return Err(Refusal::ClientIdOfOtherFiles { client_id, seq }.into());
+    }
+    Ok(StoredMessage {
+        seq,
+        rev: row.head.created_rev,
+        sent_at_ms: row.sent_at_ms,
+        sender: row.sender_name,
+    })
+}
+
+/// Returns the original text of a message. `None` after a redaction: the text is unknown, so any retry counts as a
+/// match.
+fn original_text<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    row: &MessageRow,
+) -> Result<Option<String>, Stop> {
+    if row.text.is_none() || row.edited_at_ms.is_none() {
+        return Ok(row.text.clone());
+    }
+    let rev = row.head.created_rev;
+    let first: MessageRevisionRow = context
+        .read_uncached(at::MessageRevision { room, seq, rev })?
+        .ok_or_else(|| Fatal::Corrupt(format!("the first text of message {seq} of room {room} is missing")))?;
+    Ok(Some(first.text))
+}
+
+/// Resolves the sender of an import. Returns the sender under the given name, which may be a former one, and the user's
+/// current name.
+fn sender_named<V: View>(
+    context: &Context<'_, V>,
+    name: String,
+) -> Result<(AuthenticatedCaller, Option<String>), Stop> {
+    if name == names::ROOT {
+        return Ok((AuthenticatedCaller::new(UserId::ROOT, name), None));
+    }
+    match context.read().user_named(&name)? {
+        Some(ResolvedUser { id, name: now, .. }) => Ok((AuthenticatedCaller::new(id, name), Some(now))),
+        None => Err(Refusal::UnknownSender { user: name }.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn neighbours_make_a_run() {
+        let seqs = |numbers: &[u64]| numbers.iter().copied().map(Seq).collect::<Vec<_>>();
+        assert_eq!(runs(&seqs(&[1, 2, 3])), [(Seq(1), 3)]);
+        assert_eq!(
+            runs(&seqs(&[4, 6, 5, 7, 8, 8])),
+            [(Seq(4), 1), (Seq(6), 1), (Seq(5), 1), (Seq(7), 2), (Seq(8), 1)]
+        );
+    }
+}

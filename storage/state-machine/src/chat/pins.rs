@@ -1,0 +1,131 @@
+//! Pinned messages of a room. Redacting a message unpins it.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::PINS_REACTIONS;
+use crate::engine::view::View;
+use crate::entity::Message;
+use crate::event::EventBody;
+use crate::ids::{RoomId, Seq};
+use crate::names;
+
+pub const PINS_MAX: usize = 100;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PinRow {
+    by: String,
+    at_ms: u64,
+}
+
+/// Pins or unpins a message. Does nothing if the message is already in that state. For the room's owners and
+/// moderators.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PinMessage {
+    pub room: String,
+    pub seq: Seq,
+    pub pinned: bool,
+}
+
+impl Rules for PinMessage {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: PINS_REACTIONS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let read = context.read();
+        let found = read.require_room(&self.room)?;
+        let message = read.require_message(&found, &self.room, self.seq)?;
+        RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_update()?;
+        context.check_conditions(Some(message.rev))?;
+        let (room, seq) = (found.room, self.seq);
+        if message.text.is_none() {
+            return Err(Refusal::EditOfRedacted { room: self.room, seq }.into());
+        }
+        let place = at::Pin { room, seq };
+        if read.row(place)?.is_some() == self.pinned {
+            return Ok(Applied::new(Changed));
+        }
+        if self.pinned {
+            if pins(&read, room)?.len() >= PINS_MAX {
+                let pins_max = PINS_MAX as u64;
+                return Err(Refusal::TooManyPins {
+                    room: self.room,
+                    pins_max,
+                }
+                .into());
+            }
+            let row = PinRow {
+                by: context.caller.name.clone(),
+                at_ms: context.wall_ms,
+            };
+            context.put(place, &row);
+        } else {
+            context.delete(place);
+        }
+        let pinned = self.pinned;
+        context.emit_and_record(room, EventBody::Pin { seq, pinned })?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Lists the pinned messages of a room, ordered by seq. For anyone who may read the room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListPins {
+    pub room: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Pinned {
+    pub message: Message,
+    /// A user's name, or `root`.
+    pub by: String,
+    pub at_ms: u64,
+}
+
+impl TypedQuery for ListPins {
+    type Answer = Vec<Pinned>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Pinned>, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let room = found.room;
+        let shown = pins(read, room)?.into_iter().map(|(seq, pin)| {
+            let message = read.require(at::Message { room, seq })?;
+            Ok(Pinned {
+                message: message.entity(self.room.clone(), seq),
+                by: pin.by,
+                at_ms: pin.at_ms,
+            })
+        });
+        Ok(shown.collect::<Result<_, Fatal>>()?)
+    }
+}
+
+fn pins<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(Seq, PinRow)>, Fatal> {
+    let range = KeyGroup::of::<at::Pin>(room).range(read.space);
+    let pins = read.view.scan(&range.start, &range.end, false, PINS_MAX)?;
+    pins.iter()
+        .map(|(key, value)| Ok((at::Pin::decode(key)?.seq, PinRow::from_bytes(value)?)))
+        .collect()
+}

@@ -1,0 +1,33 @@
+//! Push notifications: users' devices, their push settings, and which notifications are due.
+//!
+//! Sending a message writes no notification rows. The leader follows the journal with [`FindDue`], and claims the
+//! notifications that it is about to send with [`ClaimDue`]. If several nodes claim the same range, only one succeeds
+//! (docs/adr/0021-notifications.md).
+
+mod claims;
+mod devices;
+mod due;
+mod key;
+mod settings;
+
+pub use self::claims::{ClaimDue, NotifierRow, PushCursor, has_devices};
+pub use self::devices::{
+    DEVICES_MAX, Device, DevicesRow, ForgetDevice, ListDevices, PutDevice, Target, URL_BYTES_MAX, WebPushKeys,
+};
+pub(crate) use self::devices::{remove_of_session, remove_of_user};
+pub(crate) use self::due::mark_imported_reply;
+pub use self::due::{Due, DueRange, FindDue, GetNotices, ImportedReplyRow, Notification, Reason};
+pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
+pub use self::settings::{
+    GetNotifications, NotifyAllRow, NotifyLevel, PushSettings, PushSettingsRow, PutNotifications, QuietHours,
+};
+use crate::engine::read::AuthenticatedCaller;
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::Stop;
+
+fn check_root(who: &AuthenticatedCaller) -> Result<(), Stop> {
+    match who.is_root() {
+        true => Ok(()),
+        false => Err(PrivilegedAction::Notify.into()),
+    }
+}

@@ -1,0 +1,103 @@
+//! Tracks how far notifications have been handled. A node advances the mark before it sends, so nothing is sent twice.
+
+use bincode::{Decode, Encode};
+
+use super::check_root;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::at;
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::version::NOTIFICATIONS;
+use crate::engine::view::View;
+use crate::ids::{Revision, Seq, SpaceId, UserId};
+
+/// A point in the order of all notifications. It is finer than a revision, because one revision may notify every member
+/// of a room of every message in a batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct PushCursor {
+    pub rev: Revision,
+    pub seq: Seq,
+    pub user: UserId,
+}
+
+impl PushCursor {
+    /// Returns the mark after all notifications of a revision.
+    pub fn after(rev: Revision) -> Self {
+        Self::after_message(rev, Seq(u64::MAX))
+    }
+
+    pub(super) fn after_message(rev: Revision, seq: Seq) -> Self {
+        let user = UserId(u64::MAX);
+        Self { rev, seq, user }
+    }
+}
+
+/// The progress of notifications. The row exists while any user has a device.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct NotifierRow {
+    /// How many users have devices.
+    users: u64,
+    pub(super) claimed: PushCursor,
+    /// The nonce of the last claim.
+    nonce: u64,
+}
+
+/// Returns whether any user has a device.
+pub fn has_devices<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    Ok(Reader { view, space }.row(at::Notifier {})?.is_some())
+}
+
+/// Updates the count of users with devices, after a user has added a first device or lost the last one.
+pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) -> Result<(), Fatal> {
+    let mut row = context.read().row(at::Notifier {})?.unwrap_or(NotifierRow {
+        users: 0,
+        claimed: PushCursor::after(context.rev),
+        nonce: 0,
+    });
+    row.users = if has_some { row.users + 1 } else { row.users - 1 };
+    match row.users {
+        0 => context.delete(at::Notifier {}),
+        _ => context.put(at::Notifier {}, &row),
+    }
+    Ok(())
+}
+
+/// Advances the mark to `to`, if it is still at `from`. The caller may then send the notifications in between. Root
+/// only: the leader proposes it. It takes no revision, so it adds nothing to the journal that the leader follows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ClaimDue {
+    pub from: PushCursor,
+    pub to: PushCursor,
+    /// A random number. If a node retries a claim whose outcome it did not receive, the nonce identifies the retry.
+    pub nonce: u64,
+}
+
+impl Rules for ClaimDue {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        match self.from < self.to {
+            true => Ok(()),
+            false => Err(Rejection::new(Code::BadRequest, "a claim must end after it begins")),
+        }
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        check_root(&context.caller)?;
+        context.check_conditions(None)?;
+        let (claimed, nonce) = (self.to, self.nonce);
+        match context.read().row(at::Notifier {})? {
+            Some(row) if (row.claimed, row.nonce) == (claimed, nonce) => {}
+            Some(row) if row.claimed == self.from && claimed.rev <= context.system.revision => {
+                context.put_invisible(at::Notifier {}, &NotifierRow { claimed, nonce, ..row });
+            }
+            _ => return Err(Refusal::NotClaimed.into()),
+        }
+        Ok(Applied::new(Changed))
+    }
+}

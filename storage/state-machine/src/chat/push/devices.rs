@@ -1,0 +1,226 @@
+//! The devices on which a user is notified. A device is deleted with the session that registered it, so a lost phone
+//! that is signed out from elsewhere shows no more messages.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use super::{check_root, claims, settings};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
+use crate::engine::keys::at;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::version::NOTIFICATIONS;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::feeds::overview::check_has_feed;
+use crate::ids::{Revision, UserId};
+use crate::names;
+
+/// The maximum number of devices per user. A further one is refused.
+pub const DEVICES_MAX: usize = 20;
+pub const URL_BYTES_MAX: usize = 2048;
+
+/// The endpoint that receives a device's notifications. Anyone who knows it can send to it, so `Debug` hides it.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Target {
+    pub url: String,
+    /// `None` for a web hook, which gets plain JSON.
+    pub keys: Option<WebPushKeys>,
+}
+
+impl fmt::Debug for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Target(..)")
+    }
+}
+
+/// The browser's keys for encrypting its notifications (RFC 8291).
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct WebPushKeys {
+    /// A point of P-256, uncompressed.
+    pub p256dh: [u8; 65],
+    pub auth: [u8; 16],
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Device {
+    pub device: String,
+    pub target: Target,
+    /// The session that last registered the device. `None` if the caller had no session.
+    pub session: Option<Revision>,
+    pub created_at_ms: u64,
+    /// The revision that created the device. Earlier messages do not notify it.
+    pub created_rev: Revision,
+    pub rev: Revision,
+}
+
+/// A user's devices, sorted by name. Never empty.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DevicesRow {
+    devices: Vec<Device>,
+}
+
+/// Registers a device of the caller, or removes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutDevice {
+    pub device: String,
+    /// `None` removes the device.
+    pub target: Option<Target>,
+}
+
+impl Rules for PutDevice {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        if let Some(target) = &self.target
+            && !(1..=URL_BYTES_MAX).contains(&target.url.len())
+        {
+            let detail = format!("the URL must have 1 to {URL_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        names::check("device", &self.device)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let Self { device, target } = self;
+        let (user, session) = (context.caller.id, context.caller.session.map(|(_, began)| began));
+        let mut devices = of_user(&context.read(), user)?;
+        let place = devices.binary_search_by(|known| known.device.cmp(&device));
+        if place.is_err() && target.is_none() {
+            return Err(Refusal::NoDevice { device }.into());
+        }
+        check_has_feed(&context.read(), &context.caller)?;
+        context.check_conditions(place.ok().map(|place| devices[place].rev))?;
+        match (place, target) {
+            (_, None) => devices.retain(|known| known.device != device),
+            (Ok(place), Some(target)) => {
+                let known = &mut devices[place];
+                if known.target == target && known.session == session {
+                    return Ok(Applied::new(Changed));
+                }
+                (known.target, known.session, known.rev) = (target, session, context.rev);
+            }
+            (Err(_), Some(_)) if devices.len() >= DEVICES_MAX => {
+                let devices_max = DEVICES_MAX as u64;
+                return Err(Refusal::TooManyDevices { devices_max }.into());
+            }
+            (Err(place), Some(target)) => {
+                let new = Device {
+                    device,
+                    target,
+                    session,
+                    created_at_ms: context.wall_ms,
+                    created_rev: context.rev,
+                    rev: context.rev,
+                };
+                devices.insert(place, new);
+            }
+        }
+        save(context, user, devices)?;
+        context.touch(Touched::Data { user });
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Removes the user's devices that point to a dead endpoint. A device whose endpoint has changed in the meantime is
+/// kept. Root only: the node that tried to deliver proposes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ForgetDevice {
+    pub user: UserId,
+    pub target: Target,
+}
+
+impl Rules for ForgetDevice {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        check_root(&context.caller)?;
+        context.check_conditions(None)?;
+        if remove_where(context, self.user, |device| device.target == self.target)? {
+            context.touch(Touched::Data { user: self.user });
+        }
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Lists the caller's devices, ordered by name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListDevices;
+
+impl TypedQuery for ListDevices {
+    type Answer = Vec<Device>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Device>, Stop> {
+        Ok(of_user(read, who.id)?)
+    }
+}
+
+/// Removes all devices of a deleted user.
+pub(crate) fn remove_of_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    remove_where(context, user, |_| true).map(drop)
+}
+
+/// Removes the devices of a session that has ended.
+pub(crate) fn remove_of_session<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    session: Revision,
+) -> Result<(), Fatal> {
+    remove_where(context, user, |device| device.session == Some(session)).map(drop)
+}
+
+pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
+    Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
+}
+
+/// Removes the user's devices that match `goes`. Returns whether there were any.
+fn remove_where<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    goes: impl Fn(&Device) -> bool,
+) -> Result<bool, Fatal> {
+    let mut devices = of_user(&context.read(), user)?;
+    let any = devices.iter().any(&goes);
+    if any {
+        devices.retain(|device| !goes(device));
+        save(context, user, devices)?;
+    }
+    Ok(any)
+}
+
+fn save<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
+    let had_some = context.read().row(at::Devices { user })?.is_some();
+    let has_some = !devices.is_empty();
+    match has_some {
+        true => context.put(at::Devices { user }, &DevicesRow { devices }),
+        false => context.delete(at::Devices { user }),
+    }
+    if had_some != has_some {
+        claims::count_user(context, has_some)?;
+        settings::update_notify_all(context, user)?;
+    }
+    Ok(())
+}

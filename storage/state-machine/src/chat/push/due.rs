@@ -1,0 +1,403 @@
+//! Finds which users to notify of which messages, according to the current state. The sending node checks open feeds
+//! and quiet hours itself.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use bincode::{Decode, Encode};
+
+use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, devices, has_devices};
+use crate::accounts::blocks;
+use crate::chat::mentions;
+use crate::chat::messages::KIND_SYSTEM;
+use crate::chat::receipts::ReadState;
+use crate::engine::apply::Context;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MemberRow, MessageRow, RoomRow, RoomTailRow, Row};
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::feeds::journal::{self, Touched};
+use crate::ids::{Position, Revision, RoomId, Seq, UserId};
+
+/// The maximum number of journal changes that one query reads.
+const CHANGES_MAX: usize = 8192;
+/// The limit on the messages and users that one query examines. The query finishes the message that reaches the limit,
+/// and the next query continues after it.
+const CHECKS_MAX: usize = 8192;
+/// A batch that would cause more notifications than this notifies only of its mentions and its last message. Otherwise
+/// it would delay all other notifications.
+const BATCH_NOTIFICATIONS_MAX: u64 = 10_000;
+/// Older messages are skipped, so that a node that has fallen behind catches up.
+const AGE_MS_MAX: u64 = 60 * 60 * 1000;
+/// The maximum length of a notification's text and title. Even with every character escaped, a notification fits the 4
+/// KiB limit of web push.
+const PREVIEW_CHARS_MAX: usize = 200;
+
+type Read<'a> = Reader<'a, dyn View + 'a>;
+
+/// A notification that is due: one message for one user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Due {
+    pub room: RoomId,
+    pub mark: PushCursor,
+}
+
+/// Finds the notifications that are due after the last claim. Root only: the leader asks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FindDue {
+    /// The mark up to which the caller has already searched and found nothing. It may be ahead of the last claim.
+    pub after: PushCursor,
+    pub through: Revision,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DueRange {
+    /// Where the next claim must begin.
+    pub claimed: PushCursor,
+    /// The due notifications, ordered by mark.
+    pub due: Vec<Due>,
+    /// The end of the searched range. `due` is complete up to this mark.
+    pub end: PushCursor,
+}
+
+impl TypedQuery for FindDue {
+    /// `None` if no user has a device.
+    type Answer = Option<DueRange>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        check_root(who)?;
+        let (Some(row), Some(start)) = (read.row(at::Notifier {})?, journal::start(read.view, read.space)?) else {
+            return Ok(None);
+        };
+        let after = self.after.max(row.claimed).max(PushCursor::after(start));
+        // Start one revision earlier, because the mark may be in the middle of its revision.
+        let from = Revision(after.rev.0.saturating_sub(1)).max(start);
+        let from = Position::after(system.epoch, read.space, from);
+        let changes = journal::after(read.view, read.space, from, CHANGES_MAX)?.unwrap_or_default();
+        let through = match changes.last() {
+            Some(last) if changes.len() >= CHANGES_MAX => self.through.min(last.rev),
+            _ => self.through.min(system.revision),
+        };
+        let fresh = changes
+            .iter()
+            .filter(|change| change.rev <= through && system.elapsed_ms.saturating_sub(change.at_ms) <= AGE_MS_MAX);
+        let messages = fresh.flat_map(messages_of).filter(|(_, end)| *end > after);
+
+        let (mut search, mut end) = (Search::default(), after.max(PushCursor::after(through)));
+        for (batch, message) in messages {
+            search.check_message(read, batch, message, after)?;
+            if search.checks >= CHECKS_MAX {
+                end = message;
+                break;
+            }
+        }
+        let (claimed, due) = (row.claimed, search.due);
+        Ok(Some(DueRange { claimed, due, end }))
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reason {
+    Mention,
+    Direct,
+    Message,
+}
+
+/// The content and the targets of a notification.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notification {
+    pub due: Due,
+    pub user: String,
+    pub room: String,
+    pub title: Option<String>,
+    pub thread: Option<Seq>,
+    pub sender: String,
+    /// The beginning of the message's text.
+    pub text: String,
+    pub reason: Reason,
+    pub quiet_hours: Option<QuietHours>,
+    /// The endpoints of the user's devices, without duplicates.
+    pub targets: Vec<Target>,
+}
+
+/// Builds the notices for those of the given notifications that are still due. Root only: the sending node asks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetNotices<'a> {
+    pub due: &'a [Due],
+}
+
+impl TypedQuery for GetNotices<'_> {
+    type Answer = Vec<Notification>;
+
+    fn may_take_long(&self) -> bool {
+        self.due.len() > 1
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Notification>, Stop> {
+        check_root(who)?;
+        let mut notices = Vec::new();
+        for due in self.due {
+            if let Some(room) = Room::find(read, due.room)?
+                && let Some(said) = LiveMessage::find(read, due.room, due.mark.seq)?
+                && said.is_notifiable(read, &room)?
+            {
+                notices.extend(notice(read, &room, &said, *due)?);
+            }
+        }
+        Ok(notices)
+    }
+}
+
+/// Marks an imported reply in a thread. Other imports are recognized because they do not count as unread, but no reply
+/// in a thread counts as unread.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ImportedReplyRow {}
+
+pub(crate) fn mark_imported_reply<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
+    // Without devices no marker is needed, because a device is never notified of messages older than itself.
+    if has_devices(&*context.state, context.space)? {
+        context.put(at::ImportedAnswer { room, seq }, &ImportedReplyRow {});
+    }
+    Ok(())
+}
+
+// ---- Helpers ----
+
+/// Messages that were sent together.
+#[derive(Clone, Copy)]
+struct Batch {
+    room: RoomId,
+    first: Seq,
+    last: Seq,
+}
+
+/// Returns the messages of a change, each as its batch and the mark after it. A change sends to at most one room, so
+/// the marks increase.
+fn messages_of(change: &journal::Change) -> impl Iterator<Item = (Batch, PushCursor)> {
+    let rev = change.rev;
+    let batches = change.touched.iter().filter_map(|touched| match *touched {
+        Touched::Messages { room, first, last } => Some(Batch { room, first, last }),
+        _ => None,
+    });
+    batches.flat_map(move |batch| {
+        (batch.first.0..=batch.last.0).map(move |seq| (batch, PushCursor::after_message(rev, Seq(seq))))
+    })
+}
+
+#[derive(Default)]
+struct Search {
+    /// The rooms seen so far, each with the members who are notified of all its messages.
+    rooms: BTreeMap<RoomId, (Room, Vec<UserId>)>,
+    due: Vec<Due>,
+    checks: usize,
+}
+
+impl Search {
+    fn check_message(
+        &mut self,
+        read: &Read<'_>,
+        batch: Batch,
+        message: PushCursor,
+        after: PushCursor,
+    ) -> Result<(), Fatal> {
+        let Batch { room: id, first, last } = batch;
+        self.checks += 1;
+        let (room, listeners) = match self.rooms.entry(id) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(place) => {
+                let Some(room) = Room::find(read, id)? else {
+                    return Ok(());
+                };
+                let listeners = room.subscribers(read, &mut self.checks)?;
+                place.insert((room, listeners))
+            }
+        };
+        let Some(said) = LiveMessage::find(read, id, message.seq)? else {
+            return Ok(());
+        };
+        let is_flood = message.seq < last && (last.0 - first.0 + 1) * listeners.len() as u64 > BATCH_NOTIFICATIONS_MAX;
+        let listeners = if is_flood { &[] } else { listeners.as_slice() };
+        if (listeners.is_empty() && said.mentioned.is_empty()) || !said.is_notifiable(read, room)? {
+            return Ok(());
+        }
+        let mut users = match said.mentions_room() {
+            true => room.members(read)?,
+            false => [listeners, said.mentioned.as_slice()].concat(),
+        };
+        users.sort_unstable();
+        users.dedup();
+        self.checks += users.len();
+        for user in users {
+            let mark = PushCursor { user, ..message };
+            let due = Due { room: id, mark };
+            if mark > after && notice(read, room, &said, due)?.is_some() {
+                self.due.push(due);
+            }
+        }
+        Ok(())
+    }
+}
+
+struct Room {
+    id: RoomId,
+    row: RoomRow,
+    tail: RoomTailRow,
+}
+
+impl Room {
+    fn find(read: &Read<'_>, id: RoomId) -> Result<Option<Self>, Fatal> {
+        let (row, tail) = (read.row(at::Room { room: id })?, read.row(at::RoomTail { room: id })?);
+        Ok(row.zip(tail).map(|(row, tail)| Self { id, row, tail }))
+    }
+
+    fn members(&self, read: &Read<'_>) -> Result<Vec<UserId>, Fatal> {
+        let range = KeyGroup::of::<at::Member>(self.id).range(read.space);
+        let mut members = Vec::new();
+        read.view
+            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
+                members.push(MemberRow::from_bytes(value)?.user);
+                Ok(())
+            })?;
+        Ok(members)
+    }
+
+    /// Returns the members who are notified even of messages that do not mention them. Iterates over the shorter of two
+    /// lists: the room's members, or all users who want every message.
+    fn subscribers(&self, read: &Read<'_>, looks: &mut usize) -> Result<Vec<UserId>, Fatal> {
+        if self.row.kind == RoomKind::Direct {
+            return self.members(read);
+        }
+        let members = usize::try_from(self.tail.members).unwrap_or(usize::MAX);
+        let range = KeyGroup::all::<at::Eager>().range(read.space);
+        let eager = read.view.scan(&range.start, &range.end, false, members)?;
+        *looks += eager.len();
+        let mut listeners = Vec::new();
+        if eager.len() < members {
+            for (key, _) in eager {
+                let at::Eager { user } = RowKey::decode(&key)?;
+                listeners.extend(read.member(self.id, user, &read.user(user)?.name)?.map(|_| user));
+            }
+        } else {
+            for user in self.members(read)? {
+                listeners.extend(read.row(at::Eager { user })?.map(|_| user));
+            }
+        }
+        Ok(listeners)
+    }
+}
+
+/// A message that still exists and is not redacted.
+struct LiveMessage {
+    seq: Seq,
+    row: MessageRow,
+    mentioned: Vec<UserId>,
+}
+
+impl LiveMessage {
+    fn find(read: &Read<'_>, room: RoomId, seq: Seq) -> Result<Option<Self>, Fatal> {
+        let row = read.row(at::Message { room, seq })?;
+        let Some(row) = row.filter(|row| row.redacted_at_ms.is_none()) else {
+            return Ok(None);
+        };
+        let called = mentions::mentioned_users(read, row.mentions.0.as_deref())?;
+        Ok(Some(Self {
+            seq,
+            row,
+            mentioned: called,
+        }))
+    }
+
+    fn mentions_room(&self) -> bool {
+        self.mentioned == [UserId::ROOT]
+    }
+
+    /// Returns whether the message is neither an import nor a system message.
+    fn is_notifiable(&self, read: &Read<'_>, Room { id, tail, .. }: &Room) -> Result<bool, Fatal> {
+        let (room, seq) = (*id, self.seq);
+        if self.row.thread.0.is_some() {
+            return Ok(self.row.kind != KIND_SYSTEM && read.row(at::ImportedAnswer { room, seq })?.is_none());
+        }
+        let seq = Seq(seq.0 - 1);
+        let before = read.row(at::Message { room, seq })?;
+        Ok(self.row.count.0 > before.map_or(tail.removed_count.0, |before| before.count.0))
+    }
+}
+
+/// Builds the notice for one user and one message. `None` if the user should not be notified.
+fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<Option<Notification>, Fatal> {
+    let PushCursor { rev, user, .. } = due.mark;
+    let mut targets: Vec<Target> = Vec::new();
+    for device in devices::of_user(read, user)? {
+        if device.created_rev < rev && !targets.contains(&device.target) {
+            targets.push(device.target);
+        }
+    }
+    if targets.is_empty() || user == said.row.sender {
+        return Ok(None);
+    }
+    let reason = match room.row.kind {
+        RoomKind::Direct => Reason::Direct,
+        _ if said.mentions_room() || said.mentioned.contains(&user) => Reason::Mention,
+        _ => Reason::Message,
+    };
+    let settings = read.row(at::Wishes { user })?.unwrap_or_default();
+    let is_wanted = match settings.settings.level {
+        NotifyLevel::All => true,
+        NotifyLevel::Mentions => reason != Reason::Message,
+        NotifyLevel::Nothing => false,
+    };
+    // Skip messages older than the settings, so that new settings do not release notifications that the old ones
+    // suppressed.
+    if !is_wanted || settings.rev > rev || blocks::is_blocked(read, said.row.sender, user)? {
+        return Ok(None);
+    }
+    let name = read.user(user)?.name;
+    match read.member(room.id, user, &name)? {
+        Some(member) if !member.muted.0 && is_unread(read, room, said, &member)? => Ok(Some(Notification {
+            due,
+            user: name,
+            room: room.row.name.clone(),
+            title: room.row.title.as_deref().map(truncate),
+            thread: said.row.thread.0,
+            sender: said.row.sender_name.clone(),
+            text: truncate(said.row.text.as_deref().unwrap_or_default()),
+            reason,
+            quiet_hours: settings.settings.quiet_hours,
+            targets,
+        })),
+        _ => Ok(None),
+    }
+}
+
+fn is_unread(read: &Read<'_>, room: &Room, said: &LiveMessage, member: &MemberRow) -> Result<bool, Fatal> {
+    let mut through = ReadState::of(&room.tail, member).read.max(member.joined_seq);
+    let (room, user) = (room.id, member.user);
+    if let Some(thread) = said.row.thread.0
+        && let Some(row) = read.row(at::ThreadRead { room, user, thread })?
+    {
+        through = through.max(row.seq);
+    }
+    Ok(through < said.seq)
+}
+
+fn truncate(text: &str) -> String {
+    match text.char_indices().nth(PREVIEW_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,418 @@
+//! Read receipts and unread counts.
+//!
+//! Each message stores a running count of the room's messages that count as unread. So a user's unread count is the
+//! difference of two numbers, however many messages there are. The read receipt is part of the membership row and is
+//! deleted with it.
+
+use bincode::{Decode, Encode};
+
+use crate::chat::mentions;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::codec::Since;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{MemberRow, RecentSender, RoomTailRow, Row, UserRoomRow};
+use crate::engine::version::RECEIPTS;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::feeds::overview::check_has_feed;
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::limits::RECEIPT_ROOMS_MAX;
+use crate::moderation::bans;
+use crate::names;
+
+/// In rooms with more members than this, receipts are not sent to the other members' feeds. They can still be queried.
+pub const RECEIPT_BROADCAST_MEMBERS_MAX: u64 = 100;
+
+/// A member's receipts and unread count in a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ReadState {
+    pub delivered: Seq,
+    pub read: Seq,
+    /// The number of messages after `read` that count as unread.
+    pub unread: u64,
+}
+
+impl ReadState {
+    pub(crate) fn of(tail: &RoomTailRow, member: &MemberRow) -> Self {
+        let read = match member.joined_rev.0 {
+            // The member joined before unread counts existed. All messages from before the counts began count as read.
+            Revision(0) => {
+                let old = tail.uncounted_through.0.unwrap_or(tail.last_seq);
+                member.read.0.max(member.joined_seq).max(old)
+            }
+            _ => member.read.0,
+        };
+        let spoke = tail
+            .recent_senders
+            .0
+            .iter()
+            .flatten()
+            .find(|speaker| speaker.user == member.user);
+        let (read, read_count) = match spoke.filter(|speaker| speaker.seq > read) {
+            Some(speaker) => (speaker.seq, speaker.count),
+            None => (read, member.read_count.0),
+        };
+        // Messages that retention has removed count as read.
+        let read = read.max(Seq(tail.first_seq.0.saturating_sub(1)));
+        Self {
+            delivered: member.delivered.0.max(read),
+            read,
+            unread: tail.count.0.saturating_sub(read_count.max(tail.removed_count.0)),
+        }
+    }
+}
+
+/// A member's unread counts in a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Unread {
+    pub read: Seq,
+    pub unread: u64,
+    /// The number of messages after `read` that mention the member, counted up to [`mentions::MENTIONS_COUNTED_MAX`].
+    pub mentions: u64,
+    /// The last message that the counts include.
+    pub last_seq: Seq,
+    /// Whether the member has muted the room.
+    pub muted: bool,
+}
+
+pub(crate) fn unread<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    member: &MemberRow,
+) -> Result<Unread, Fatal> {
+    let reading = ReadState::of(tail, member);
+    let mentions = match reading.read < tail.last_seq {
+        true => mentions::count(read, room, member.user, reading.read)?,
+        false => 0,
+    };
+    Ok(Unread {
+        read: reading.read,
+        unread: reading.unread,
+        mentions,
+        last_seq: tail.last_seq,
+        muted: member.muted.0,
+    })
+}
+
+/// Marks the room as read for the sender of a message that counts as unread. `tail` must already include the message.
+pub(crate) fn read_by_sender<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    sender: UserId,
+    tail: &mut RoomTailRow,
+) -> Result<(), Fatal> {
+    let speakers = &mut tail.recent_senders.0;
+    let place = speakers.iter().flatten().position(|speaker| speaker.user == sender);
+    let end = place.unwrap_or(speakers.len() - 1);
+    let last = speakers[end].filter(|_| place.is_none());
+    speakers[..=end].rotate_right(1);
+    speakers[0] = Some(RecentSender {
+        user: sender,
+        seq: tail.last_seq,
+        count: tail.count.0,
+    });
+    let Some(RecentSender { user, seq, count }) = last else {
+        return Ok(());
+    };
+    let read = context.read();
+    // The user may have been deleted, or may be root, which has no user row.
+    let Some(name) = read.row(at::User { user })?.map(|user| user.name) else {
+        return Ok(());
+    };
+    if let Some(member) = read.member(room, user, &name)?
+        && member.read.0 < seq
+    {
+        let member = MemberRow {
+            read: Since(seq),
+            read_count: Since(count),
+            ..member
+        };
+        context.put(at::Member { room, user: &name }, &member);
+    }
+    Ok(())
+}
+
+/// Advances the caller's read and delivery receipts in several rooms. A receipt never moves backwards.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutReceipts {
+    pub rooms: Vec<Receipt>,
+    /// If true, rooms that the caller is not in are skipped. If false, they cause a refusal.
+    pub where_possible: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Receipt {
+    pub room: String,
+    pub delivered: Option<Seq>,
+    pub read: Option<Seq>,
+}
+
+impl Rules for PutReceipts {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: RECEIPTS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check(&self.rooms)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        for receipt in self.rooms {
+            put(context, receipt, self.where_possible)?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Validates the receipts without reading the state.
+pub fn check(rooms: &[Receipt]) -> Result<(), Rejection> {
+    if rooms.len() > RECEIPT_ROOMS_MAX {
+        let detail = format!("a request may have receipts for at most {RECEIPT_ROOMS_MAX} rooms");
+        return Err(Rejection::new(Code::TooLarge, detail));
+    }
+    rooms.iter().try_for_each(|receipt| {
+        if receipt.read.is_none() && receipt.delivered.is_none() {
+            return Err(Rejection::new(
+                Code::BadRequest,
+                "a receipt must set read, delivered or both",
+            ));
+        }
+        names::check("room", &receipt.room)
+    })
+}
+
+fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: bool) -> Result<(), Stop> {
+    let (read, who) = (context.read(), &context.caller);
+    let found = match read.room_named(&receipt.room)? {
+        Some(found) => found,
+        None if where_possible => return Ok(()),
+        None => return Err(Refusal::NoRoom { room: receipt.room }.into()),
+    };
+    let room = found.room;
+    if !where_possible {
+        bans::check(&read, who, &receipt.room, &found)?;
+    }
+    let Some(mut member) = read.member(room, who.id, &who.name)? else {
+        return match where_possible {
+            true => Ok(()),
+            false => Err(Refusal::NotAMember { room: receipt.room }.into()),
+        };
+    };
+    context.check_conditions(Some(member.rev))?;
+    let mut tail = read.tail(room)?;
+    if let Some(seq) = receipt.read.max(receipt.delivered).filter(|seq| *seq > tail.last_seq) {
+        return Err(Refusal::NoMessageYet {
+            seq,
+            last: tail.last_seq,
+        }
+        .into());
+    }
+    let now = ReadState::of(&tail, &member);
+    let (to, delivered) = (receipt.read.unwrap_or_default(), receipt.delivered.unwrap_or_default());
+    if to <= now.read && delivered <= now.delivered {
+        return Ok(());
+    }
+    if to > now.read {
+        member.read = Since(to);
+        member.read_count = Since(count_at(context, room, &tail, to)?);
+    }
+    if delivered > now.delivered {
+        member.delivered = Since(delivered);
+    }
+    member.receipt_rev = Since(context.rev);
+    tail.feed_rev = Since(context.rev);
+    let (user, name) = (context.caller.id, context.caller.name.clone());
+    context.put(at::Member { room, user: &name }, &member);
+    context.put(at::RoomTail { room }, &tail);
+    context.touch(Touched::Receipt { room, user });
+    Ok(())
+}
+
+/// Returns how many messages up to and including `seq` count towards unread counts.
+fn count_at<V: View>(context: &Context<'_, V>, room: RoomId, tail: &RoomTailRow, seq: Seq) -> Result<u64, Stop> {
+    if seq == tail.last_seq {
+        return Ok(tail.count.0);
+    }
+    if seq < tail.first_seq {
+        return Ok(tail.removed_count.0);
+    }
+    let message = context.read_uncached(at::Message { room, seq })?;
+    let message = message.ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
+    Ok(message.count.0)
+}
+
+/// How far a member has read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MemberReceipts {
+    pub user: String,
+    pub delivered: Seq,
+    pub read: Seq,
+}
+
+impl MemberReceipts {
+    pub(crate) fn of(user: String, tail: &RoomTailRow, member: &MemberRow) -> Self {
+        let ReadState { delivered, read, .. } = ReadState::of(tail, member);
+        Self { user, delivered, read }
+    }
+}
+
+/// Lists the receipts of a room's members, ordered by name. For anyone who may read the room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListReceipts {
+    pub room: String,
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl TypedQuery for ListReceipts {
+    type Answer = ListPage<MemberReceipts>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let room = found.room;
+        let tail = read.tail(room)?;
+        let after = self
+            .after
+            .as_deref()
+            .map(|user| at::Member { room, user }.encode(read.space));
+        let member = |key: &[u8], value: &[u8]| {
+            let at::Member { user, .. } = RowKey::decode(key)?;
+            let member = MemberRow::from_bytes(value)?;
+            Ok(Some(MemberReceipts::of(user.to_owned(), &tail, &member)))
+        };
+        let group = KeyGroup::of::<at::Member>(room);
+        Ok(list(read, group, after, self.limit, member, |last| last.user.clone())?)
+    }
+}
+
+/// Counts the members who have received a message, and those who have read it, without its sender. For anyone who may
+/// read the message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetStatus {
+    pub room: String,
+    pub seq: Seq,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MessageStatus {
+    /// The number of members other than the sender.
+    pub members: u64,
+    pub delivered: u64,
+    pub read: u64,
+}
+
+impl TypedQuery for GetStatus {
+    type Answer = MessageStatus;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<MessageStatus, Stop> {
+        let found = read.require_room(&self.room)?;
+        let message = read.require_message(&found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let tail = read.tail(found.room)?;
+        let range = KeyGroup::of::<at::Member>(found.room).range(read.space);
+        let mut status = MessageStatus {
+            members: 0,
+            delivered: 0,
+            read: 0,
+        };
+        read.view
+            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
+                let member = MemberRow::from_bytes(value)?;
+                if member.user != message.sender {
+                    let reading = ReadState::of(&tail, &member);
+                    status.members += 1;
+                    status.delivered += u64::from(reading.delivered >= self.seq);
+                    status.read += u64::from(reading.read >= self.seq);
+                }
+                Ok(())
+            })?;
+        Ok(status)
+    }
+}
+
+/// Sums the caller's unread counts over all of their rooms, for example for the badge on an app icon.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetUnread;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct UnreadTotals {
+    /// The number of unmuted rooms with unread messages.
+    pub rooms: u64,
+    /// The number of unread messages in unmuted rooms.
+    pub unread: u64,
+    /// The number of unread mentions in all rooms, including muted ones.
+    pub mentions: u64,
+}
+
+impl TypedQuery for GetUnread {
+    type Answer = UnreadTotals;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<UnreadTotals, Stop> {
+        check_has_feed(read, who)?;
+        let range = KeyGroup::of::<at::UserRoom>(who.id).range(read.space);
+        let mut rooms = Vec::new();
+        read.view
+            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
+                rooms.push(UserRoomRow::from_bytes(value)?.room);
+                Ok(())
+            })?;
+        let mut all = UnreadTotals::default();
+        for room in rooms {
+            let Some((member, unread)) = unread_of(read, who, room)? else {
+                continue;
+            };
+            all.mentions += unread.mentions;
+            if unread.unread > 0 && !member.muted.0 {
+                all.rooms += 1;
+                all.unread += unread.unread;
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// Returns the caller's membership and unread counts. `None` if the room was deleted or the caller is not a member.
+fn unread_of<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: RoomId,
+) -> Result<Option<(MemberRow, Unread)>, Fatal> {
+    let (Some(tail), Some(member)) = (read.row(at::RoomTail { room })?, read.member(room, who.id, &who.name)?) else {
+        return Ok(None);
+    };
+    let unread = unread(read, room, &tail, &member)?;
+    Ok(Some((member, unread)))
+}

@@ -1,0 +1,490 @@
+//! Creating, changing, deleting and listing rooms. The creator of a room becomes its owner, unless the creator is root.
+
+use std::collections::BTreeSet;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::blocks;
+use crate::accounts::users::{patch, patch_attributes};
+use crate::chat::{direct, files, invitations, members};
+use crate::engine::apply::{
+    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
+};
+use crate::engine::codec::Since;
+use crate::engine::command::Patch;
+use crate::engine::keys::{self, KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::ResolvedUser;
+use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{
+    DeletedRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, StoredResult, UserRoomRow,
+};
+use crate::engine::version::{FEEDS, MODERATION, VERSION_FIRST};
+use crate::engine::view::View;
+use crate::entity::{Join, Role, Room, RoomKind};
+use crate::event::EventBody;
+use crate::feeds::changes;
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
+use crate::moderation::retention;
+use crate::moderation::retention::RetentionPatch;
+use crate::{fields, names};
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct CreateRoom {
+    pub room: String,
+    pub kind: RoomKind,
+    pub title: Option<String>,
+    pub members: Vec<String>,
+    /// A JSON object as text.
+    pub attributes: Option<String>,
+}
+
+impl Rules for CreateRoom {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: true,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        fields::optional(&self.title, fields::title)?;
+        if self.members.len() > NEW_ROOM_MEMBERS_MAX {
+            let detail = format!("a room can be created with at most {NEW_ROOM_MEMBERS_MAX} members");
+            return Err(Rejection::new(Code::TooLarge, detail));
+        }
+        self.members.iter().try_for_each(|name| names::check("members", name))?;
+        // Duplicate names are ignored.
+        let mut seen = BTreeSet::new();
+        self.members.retain(|name| seen.insert(name.clone()));
+        fields::make_canonical(&mut self.attributes)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
+        create(context, self)
+    }
+}
+
+impl Idempotent for CreateRoom {
+    fn to_record(room: &Room, _now_ms: u64) -> StoredResult {
+        StoredResult::RoomCreated {
+            id: room.id,
+            rev: room.rev,
+            at_ms: room.created_at_ms,
+            members: room.member_count,
+        }
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Room, Stop> {
+        let StoredResult::RoomCreated {
+            id,
+            rev,
+            at_ms,
+            members,
+        } = kept
+        else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        Ok(Room {
+            room: self.room.clone(),
+            id,
+            kind: self.kind,
+            title: self.title.clone(),
+            attributes: self.attributes.clone(),
+            created_at_ms: at_ms,
+            created_by: now.who.name.clone(),
+            first_seq: Seq(0),
+            last_seq: Seq(0),
+            member_count: members,
+            rev,
+            join: Since(None),
+            retention: Since(None),
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub struct UpdateRoom {
+    pub room: String,
+    pub title: Patch<String>,
+    /// A merge patch for the attributes: `Set` holds a JSON object as text that is merged in.
+    pub attributes: Patch<String>,
+    /// Only owners may change `join` and `retention`.
+    pub join: Since<4, Patch<Join>>,
+    pub retention: Since<4, Patch<RetentionPatch>>,
+}
+
+impl Rules for UpdateRoom {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        fields::patched(&self.title, fields::title)?;
+        if let Patch::Set(retention) = &self.retention.0 {
+            retention::check(retention)?;
+        }
+        fields::make_canonical_patch(&mut self.attributes)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
+        update(context, self)
+    }
+}
+
+impl Idempotent for UpdateRoom {
+    fn to_record(room: &Room, _now_ms: u64) -> StoredResult {
+        StoredResult::RoomUpdated {
+            id: room.id,
+            rev: room.rev,
+        }
+    }
+
+    /// Answers a retry with the room's current state, because the original answer is not stored.
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Room, Stop> {
+        let StoredResult::RoomUpdated { id, rev } = kept else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        let read = now.read();
+        match read.row(at::Room { room: id })? {
+            Some(row) => Ok(RoomRow::entity(row, id, &read.tail(id)?)),
+            None => Err(Refusal::GoneSince {
+                what: EntityKind::Room,
+                rev,
+            }
+            .into()),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteRoom {
+    pub room: String,
+}
+
+impl Rules for DeleteRoom {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        delete(context, &self.room)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetRoom {
+    pub room: String,
+}
+
+impl TypedQuery for GetRoom {
+    type Answer = Room;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Room, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        Ok(read.room(found.room)?.entity(found.room, &read.tail(found.room)?))
+    }
+}
+
+/// Lists the caller's rooms, ordered by name. Admins may set `all` to list every room; root always gets every room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListRooms {
+    pub all: bool,
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl TypedQuery for ListRooms {
+    type Answer = ListPage<Room>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Room>, Stop> {
+        if self.all && !who.is_admin() {
+            return Err(PrivilegedAction::ListAllRooms.into());
+        }
+        let all = self.all || who.is_root();
+        let (user, after) = (who.id, self.after.as_deref());
+        let (group, after) = if all {
+            (
+                KeyGroup::all::<at::RoomName>(),
+                after.map(|name| at::RoomName { name }.encode(read.space)),
+            )
+        } else {
+            (
+                KeyGroup::of::<at::UserRoom>(user),
+                after.map(|room| at::UserRoom { user, room }.encode(read.space)),
+            )
+        };
+        let room = |_: &[u8], value: &[u8]| {
+            let room = if all {
+                RoomNameRow::from_bytes(value)?.room
+            } else {
+                UserRoomRow::from_bytes(value)?.room
+            };
+            // Deleting a very large room may leave rows in its members' room indexes. Skip them.
+            match read.row(at::Room { room })? {
+                Some(row) => Ok(Some(RoomRow::entity(row, room, &read.tail(room)?))),
+                None => Ok(None),
+            }
+        };
+        Ok(list(read, group, after, self.limit, room, |last| last.room.clone())?)
+    }
+}
+
+// ---- Helpers ----
+
+fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<Applied<Room>, Stop> {
+    let CreateRoom {
+        room: name,
+        kind,
+        title,
+        members: others,
+        attributes,
+    } = command;
+    let existing = context.read().room_named(&name)?;
+    let existing_rev = existing
+        .map(|row| context.read().tail(row.room))
+        .transpose()?
+        .map(|tail| tail.rev);
+    blocks::check_all(&context.read(), &context.caller, &others)?;
+    context.check_conditions(existing_rev)?;
+    if existing.is_some() {
+        return Err(Refusal::RoomExists { room: name }.into());
+    }
+    if context.version >= MODERATION && direct::is_reserved(&name) {
+        return Err(Refusal::ReservedName { name }.into());
+    }
+    let members = first_members(context, kind, others)?;
+
+    let beginning = NewRoom {
+        name,
+        kind,
+        title,
+        attributes,
+    };
+    Ok(Applied::new(insert(context, beginning, &members)?))
+}
+
+/// The properties of a new room.
+pub(crate) struct NewRoom {
+    pub(crate) name: String,
+    pub(crate) kind: RoomKind,
+    pub(crate) title: Option<String>,
+    pub(crate) attributes: Option<String>,
+}
+
+pub(crate) fn insert<V: View>(
+    context: &mut Context<'_, V>,
+    beginning: NewRoom,
+    members: &[(String, UserId, Role)],
+) -> Result<Room, Fatal> {
+    let NewRoom {
+        name,
+        kind,
+        title,
+        attributes,
+    } = beginning;
+    let room = context.system.next_room;
+    context.system.next_room = RoomId(room.0 + 1);
+    let row = RoomRow {
+        name,
+        kind,
+        title,
+        attributes,
+        created_at_ms: context.wall_ms,
+        created_by: context.caller.id,
+        created_by_name: context.caller.name.clone(),
+        join: Since(None),
+        retention: Since(None),
+    };
+    let tail = RoomTailRow {
+        first_seq: Seq(1),
+        last_seq: Seq(0),
+        sent_at_max_ms: 0,
+        members: members.len() as u64,
+        owners: members.iter().filter(|(_, _, role)| *role == Role::Owner).count() as u64,
+        rev: context.rev,
+        feed_rev: Since(Revision(0)),
+        count: Since(0),
+        uncounted_through: context.since(Some(Seq(0))),
+        removed_count: Since(0),
+        recent_senders: Since::default(),
+    };
+    context.put(
+        at::RoomName { name: &row.name },
+        &RoomNameRow {
+            room,
+            kind,
+            created_rev: context.rev,
+            has_bans: Since(false),
+            join: Since(None),
+        },
+    );
+    context.put(at::Room { room }, &row);
+    context.put(at::RoomTail { room }, &tail);
+    for (user_name, user, role) in members {
+        let member = members::new_member_row(context, *user, *role, &tail);
+        context.put(at::Member { room, user: user_name }, &member);
+        context.put(
+            at::UserRoom {
+                user: *user,
+                room: &row.name,
+            },
+            &UserRoomRow { room },
+        );
+        context.touch(Touched::Joined { room, user: *user });
+    }
+    context.emit_and_record(room, EventBody::Room)?;
+    Ok(row.entity(room, &tail))
+}
+
+/// Returns the members of a new room without duplicates: the creator as owner, unless it is root, and then the others.
+fn first_members<V: View>(
+    context: &Context<'_, V>,
+    kind: RoomKind,
+    others: Vec<String>,
+) -> Result<Vec<(String, UserId, Role)>, Stop> {
+    let mut members = Vec::with_capacity(others.len() + 1);
+    let mut seen = BTreeSet::from([context.caller.id]);
+    if !context.caller.is_root() {
+        members.push((context.caller.name.clone(), context.caller.id, Role::Owner));
+    }
+    for name in others {
+        let Some(ResolvedUser { id, name, .. }) = context.read().user_named(&name)? else {
+            return Err(Refusal::UnknownMember { user: name }.into());
+        };
+        // Two names may belong to the same user.
+        if seen.insert(id) {
+            members.push((name, id, Role::Member));
+        }
+    }
+    if kind == RoomKind::Direct && members.len() != 2 {
+        let members = members.len() as u64;
+        return Err(Refusal::DirectRoomOf { members }.into());
+    }
+    Ok(members)
+}
+
+fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<Applied<Room>, Stop> {
+    let UpdateRoom {
+        room: name,
+        title,
+        attributes,
+        join: Since(join),
+        retention: Since(retention),
+    } = command;
+    let (needed, version) = (MODERATION, context.version);
+    let is_for_owners = join != Patch::Keep || retention != Patch::Keep;
+    if version < needed && is_for_owners {
+        return Err(Refusal::VersionTooLow { needed, version }.into());
+    }
+    let found = authorize(context, &name, |caller| {
+        caller.check_update()?;
+        match is_for_owners {
+            true => caller.check_settings(),
+            false => Ok(()),
+        }
+    })?;
+    let room = found.room;
+    if found.kind == RoomKind::Direct && join != Patch::Keep {
+        return Err(Refusal::FixedMembers { room: name }.into());
+    }
+    let before = context.read().room(room)?;
+    let mut tail = context.read().tail(room)?;
+    let mut row = before.clone();
+    patch(&mut row.title, title);
+    patch(&mut row.join.0, join);
+    row.retention.0 = match retention {
+        Patch::Keep => row.retention.0,
+        Patch::Remove => None,
+        Patch::Set(patch) => patch.apply_to(row.retention.0),
+    };
+    patch_attributes(&mut row.attributes, attributes)?;
+    if row.join != before.join {
+        let join = row.join;
+        context.put(at::RoomName { name: &name }, &RoomNameRow { join, ..found });
+    }
+    if row.retention != before.retention {
+        retention::update_index(context, room, row.retention.0);
+    }
+    if row != before {
+        tail.rev = context.rev;
+        context.put(at::Room { room }, &row);
+        context.put(at::RoomTail { room }, &tail);
+        context.emit_and_record(room, EventBody::Room)?;
+    }
+    Ok(Applied::new(row.entity(room, &tail)))
+}
+
+/// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
+fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
+    let RoomNameRow { room, .. } = authorize(context, name, |caller| caller.check_delete())?;
+    // Members beyond this limit keep their index rows. Readers skip them, because the room id is gone.
+    let members = KeyGroup::of::<at::Member>(room).range(context.space);
+    let members = context
+        .state
+        .scan(&members.start, &members.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
+    if members.len() > MEMBERSHIPS_ENDED_MAX && context.version >= FEEDS {
+        let (name, rev) = (name.to_owned(), context.rev);
+        context.put(at::GoneRoom { room }, &DeletedRoomRow { name, rev });
+    }
+    for (_, value) in members.into_iter().take(MEMBERSHIPS_ENDED_MAX) {
+        let MemberRow { user, .. } = MemberRow::from_bytes(&value).map_err(Fatal::from)?;
+        context.delete(at::UserRoom { user, room: name });
+        private_events::record(context, user, PrivateEvent::Left { room: name.to_owned() })?;
+        context.touch(Touched::Left { room, user });
+    }
+    invitations::delete_for_room(context, room, name)?;
+    files::drop_room(context, room)?;
+    for group in keys::of_room(room) {
+        context.delete_group(&group);
+    }
+    context.delete(at::RoomTail { room });
+    context.delete(at::Room { room });
+    context.delete(at::RoomName { name });
+    changes::record_deleted_room(context, name);
+    context.emit(room, EventBody::RoomDeleted);
+    Ok(Applied::new(Deleted))
+}
+
+/// Returns the named room, if the caller passes `check` and the request's conditions hold.
+fn authorize<V: View>(
+    context: &Context<'_, V>,
+    name: &str,
+    check: impl FnOnce(&RoomAccess<'_>) -> Result<(), Stop>,
+) -> Result<RoomNameRow, Stop> {
+    let read = context.read();
+    let room = read.require_room(name)?;
+    check(&RoomAccess::of(&read, &context.caller, name, &room)?)?;
+    context.check_conditions(Some(read.tail(room.room)?.rev))?;
+    Ok(room)
+}

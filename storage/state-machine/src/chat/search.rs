@@ -1,0 +1,146 @@
+//! The queries behind full-text search. The search index only suggests messages. These queries check that the caller
+//! may read them, and match their current text.
+
+mod texts;
+
+use std::collections::BTreeSet;
+
+pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
+use crate::engine::keys::at;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Rejection, Stop, split_fatal};
+use crate::engine::version::JOURNAL;
+use crate::entity::Message;
+use crate::feeds::overview::ListMemberships;
+use crate::ids::{RoomId, UserId};
+use crate::names;
+
+/// A page of results ends after this many bytes of text have been read.
+const READ_BYTES_MAX: usize = 1 << 20;
+
+/// Resolves the rooms and the sender to which a search is limited.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetScope {
+    /// If `None`, the search covers the caller's rooms, or all rooms for root.
+    pub room: Option<String>,
+    pub sender: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope {
+    pub caller: UserId,
+    /// `None` means all rooms.
+    pub rooms: Option<BTreeSet<RoomId>>,
+    pub sender: Option<UserId>,
+}
+
+impl TypedQuery for GetScope {
+    type Answer = Scope;
+
+    fn may_take_long(&self) -> bool {
+        self.room.is_none()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.room.iter().try_for_each(|room| names::check("room", room))?;
+        self.sender.iter().try_for_each(|user| names::check("sender", user))
+    }
+
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Scope, Stop> {
+        let QueryContext { read, who, .. } = state;
+        let (needed, version) = (JOURNAL, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        let sender = match self.sender.as_deref() {
+            None => None,
+            Some(names::ROOT) => Some(UserId::ROOT),
+            Some(name) => Some(read.require_user(name)?.id),
+        };
+        let rooms = match &self.room {
+            Some(name) => {
+                let found = read.require_room(name)?;
+                read.check_room_access(who, name, &found)?;
+                Some(BTreeSet::from([found.room]))
+            }
+            None if who.is_root() => None,
+            None => Some(ListMemberships.answer(state)?.rooms.into_iter().collect()),
+        };
+        Ok(Scope {
+            caller: who.id,
+            rooms,
+            sender,
+        })
+    }
+}
+
+/// Returns the first `limit` suggested messages that the caller may read and whose current text matches `find`.
+pub struct GetHits<F> {
+    pub suggested: Vec<MessageId>,
+    pub limit: usize,
+    pub find: F,
+}
+
+#[derive(Debug)]
+pub struct Hits<T> {
+    pub hits: Vec<Hit<T>>,
+    /// Whether the remaining suggestions may contain more hits.
+    pub more: bool,
+}
+
+#[derive(Debug)]
+pub struct Hit<T> {
+    /// The index of the message in `suggested`.
+    pub place: usize,
+    pub message: Message,
+    pub found: T,
+    /// Whether the caller may read the message only as an admin. The audit records this.
+    pub as_admin: bool,
+}
+
+impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
+    type Answer = Hits<T>;
+
+    fn may_take_long(&self) -> bool {
+        !self.suggested.is_empty()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Hits<T>, Stop> {
+        let (mut hits, mut bytes) = (Vec::new(), 0);
+        for (place, &(room, seq)) in self.suggested.iter().enumerate() {
+            if bytes >= READ_BYTES_MAX {
+                return Ok(Hits { hits, more: true });
+            }
+            let Some(name) = read.row(at::Room { room })?.map(|row| row.name) else {
+                continue;
+            };
+            let named = read.require(at::RoomName { name: &name })?;
+            if split_fatal(read.check_room_access(who, &name, &named))?.is_err() {
+                continue;
+            }
+            let as_admin = who.used_admin_access.take();
+            let Some(row) = read.row(at::Message { room, seq })? else {
+                continue;
+            };
+            bytes += row.text.iter().chain(&row.attributes).map(String::len).sum::<usize>();
+            let Some(found) = row.text.as_deref().and_then(&self.find) else {
+                continue;
+            };
+            if hits.len() == self.limit {
+                return Ok(Hits { hits, more: true });
+            }
+            hits.push(Hit {
+                place,
+                message: row.entity(name, seq),
+                found,
+                as_admin,
+            });
+        }
+        Ok(Hits { hits, more: false })
+    }
+}

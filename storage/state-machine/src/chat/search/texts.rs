@@ -1,0 +1,140 @@
+//! The input of the search index: the texts of messages, and which of them have changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::{JournalRow, MessageRowRef, Row};
+use crate::engine::view::View;
+use crate::feeds::journal::{self, Touched};
+use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+
+/// The maximum number of journal rows that are read from one view.
+const ROWS_AT_ONCE: usize = 256;
+
+/// Identifies a message. Ids sort in the same order as the messages' keys.
+pub type MessageId = (RoomId, Seq);
+
+#[derive(Debug, Clone, Copy)]
+pub struct Text<'a> {
+    pub id: MessageId,
+    pub created: Revision,
+    pub sender: UserId,
+    pub sent_at_ms: u64,
+    /// `None` if the message is redacted.
+    pub text: Option<&'a str>,
+}
+
+/// Calls `visit` for the first `limit` messages in the range. Returns the id at which to continue, or `None` at the
+/// end.
+pub fn texts(
+    view: &dyn View,
+    space: SpaceId,
+    range: Range<MessageId>,
+    limit: usize,
+    visit: &mut dyn FnMut(Text<'_>),
+) -> Result<Option<MessageId>, Fatal> {
+    if range.is_empty() {
+        return Ok(None);
+    }
+    let key = |(room, seq)| at::Message { room, seq }.encode(space);
+    let (mut seen, mut next) = (0, None);
+    view.visit(&key(range.start), &key(range.end), false, limit, &mut |key, value| {
+        let (at::Message { room, seq }, row) = (RowKey::decode(key)?, MessageRowRef::from_bytes(value)?);
+        visit(Text {
+            id: (room, seq),
+            created: row.head.created_rev,
+            sender: row.sender,
+            sent_at_ms: row.sent_at_ms,
+            text: row.text,
+        });
+        seen += 1;
+        next = Some((room, Seq(seq.0 + 1)));
+        Ok(())
+    })?;
+    Ok(next.filter(|_| seen == limit))
+}
+
+/// Returns the lowest seq that the room may still have, or the largest possible seq for a deleted room.
+pub fn first_kept(view: &dyn View, space: SpaceId, room: RoomId) -> Result<Seq, Fatal> {
+    let tail = Reader { view, space }.row(at::RoomTail { room })?;
+    Ok(tail.map_or(Seq(u64::MAX), |tail| tail.first_seq))
+}
+
+/// The changes to message texts in a range of the journal. They are grouped by room, so that new messages can be read
+/// in runs.
+#[derive(Debug, Default)]
+pub struct TextChanges {
+    /// The last revision of the range.
+    pub through: Revision,
+    pub rooms: BTreeMap<RoomId, RoomTextChanges>,
+    /// The number of changed messages and rooms in the range.
+    pub count: u64,
+}
+
+#[derive(Debug, Default)]
+pub struct RoomTextChanges {
+    pub sent: Option<Range<Seq>>,
+    /// Earlier messages that were edited or redacted.
+    pub rewritten: BTreeSet<Seq>,
+    /// Whether [`first_kept`] may have increased.
+    pub may_be_cut: bool,
+}
+
+impl TextChanges {
+    /// Extends the range by whole log entries, until `count` reaches `count_max`. Returns false if the journal does not
+    /// reach back to the end of the range.
+    pub fn read_on(&mut self, view: &dyn View, space: SpaceId, count_max: u64) -> Result<bool, Fatal> {
+        let after = self.through;
+        if journal::start(view, space)?.is_none_or(|start| after < start) {
+            return Ok(false);
+        }
+        let rev = journal::row_of(view, space, after)?.unwrap_or(after);
+        let from = at::Journal { rev }.encode(space);
+        let to = KeyGroup::all::<at::Journal>().range(space).end;
+        let mut rows = 0;
+        view.visit(&from, &to, false, ROWS_AT_ONCE, &mut |key, value| {
+            rows += 1;
+            if self.count < count_max {
+                let first = at::Journal::decode(key)?.rev;
+                for (offset, touched) in JournalRow::from_bytes(value)?.touched {
+                    let rev = Revision(first.0 + u64::from(offset));
+                    if rev > after {
+                        self.add(touched);
+                        self.through = rev;
+                    }
+                }
+            }
+            Ok(())
+        })?;
+        if rows < ROWS_AT_ONCE && self.count < count_max {
+            self.through = self.through.max(Reader { view, space }.system()?.revision);
+        }
+        Ok(true)
+    }
+
+    fn add(&mut self, touched: Touched) {
+        match touched {
+            Touched::Messages { room, first, last } => {
+                let sent = &mut self.rooms.entry(room).or_default().sent;
+                sent.get_or_insert(first..first).end = Seq(last.0 + 1);
+                self.count += last.0 + 1 - first.0;
+            }
+            Touched::Edited { room, seq } | Touched::Redacted { room, seq } => {
+                let room = self.rooms.entry(room).or_default();
+                if room.sent.as_ref().is_none_or(|sent| seq < sent.start) {
+                    room.rewritten.insert(seq);
+                }
+                self.count += 1;
+            }
+            // Each retention step writes `Unread` to the journal.
+            Touched::Unread { room, .. } | Touched::RoomDeleted { room } => {
+                self.rooms.entry(room).or_default().may_be_cut = true;
+                self.count += 1;
+            }
+            _ => {}
+        }
+    }
+}

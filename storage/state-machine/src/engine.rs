@@ -1,0 +1,19 @@
+//! The parts that all rules share: how a command is applied and a query answered, and how the state is stored.
+//!
+//! [`mod@apply`] runs a [`command`] against a [`view`], and [`mod@query`] reads from one. [`keys`] defines the layout
+//! of the state, and [`codec`] its encoding. [`version`] says which rules a cluster may use.
+
+pub mod apply;
+pub mod codec;
+pub mod command;
+pub mod keys;
+pub mod memory;
+pub mod new_epoch;
+pub mod query;
+pub(crate) mod read;
+pub(crate) mod refusal;
+pub mod rejection;
+pub(crate) mod row_cache;
+pub(crate) mod rows;
+pub mod version;
+pub mod view;

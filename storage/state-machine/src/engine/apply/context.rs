@@ -1,0 +1,342 @@
+//! The context in which a command runs: the caller, the request's conditions, and the state including the command's own
+//! writes.
+
+use std::ops::Range;
+
+use super::outcome::Response;
+use crate::bus::locks;
+use crate::engine::codec;
+use crate::engine::codec::Since;
+use crate::engine::command::{Command, Conditions};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{FeedRow, Row, StoredResult, SystemRow, TimersRow};
+use crate::engine::version::FEEDS;
+use crate::engine::view::{Overlay, View};
+use crate::event::{Event, EventBody, Topic};
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, SpaceId};
+
+pub(crate) struct Context<'a, V: View> {
+    pub(crate) state: &'a mut Overlay<V>,
+    pub(crate) space: SpaceId,
+    pub(crate) caller: AuthenticatedCaller,
+    /// The revision that this command's change will have, if it changes anything. See [`Self::next_revision`].
+    pub(crate) rev: Revision,
+    /// The leader's wall clock, for display only.
+    pub(crate) wall_ms: u64,
+    pub(crate) system: SystemRow,
+    /// The cluster version (see [`crate::engine::version`]).
+    pub(crate) version: u32,
+    /// The caller's idempotency key. Needed when the result is decided after the command, as for a lock waiter.
+    pub(crate) key: Option<String>,
+    /// The envelope's request id, for the audit.
+    pub(crate) request_id: String,
+    conditions: Conditions,
+    /// Whether the command has changed anything in `rev`.
+    changed: bool,
+    /// Whether the command has changed anything in one of its earlier revisions.
+    changed_before: bool,
+    persists_clock: bool,
+    emitted: EventBatch,
+}
+
+/// The parts of an envelope other than its command.
+pub(crate) struct RequestInfo {
+    pub(crate) who: AuthenticatedCaller,
+    pub(crate) conditions: Conditions,
+    pub(crate) key: Option<String>,
+    pub(crate) request_id: String,
+}
+
+/// The effects of a successful command, which `apply` still has to store or pass on.
+pub(crate) struct Effects {
+    pub(crate) system: SystemRow,
+    pub(crate) changed: bool,
+    /// See [`Context::persist_clock`].
+    pub(crate) persists_clock: bool,
+    pub(crate) emitted: EventBatch,
+}
+
+/// The store's revision, version and clocks when a command starts.
+pub(crate) struct StartState {
+    /// The revision that the command's change will have.
+    pub(crate) rev: Revision,
+    pub(crate) system: SystemRow,
+    pub(crate) version: u32,
+    pub(crate) wall_ms: u64,
+}
+
+/// The notifications that a command produces for watchers and the journal.
+#[derive(Debug, Default)]
+pub(crate) struct EventBatch {
+    pub(crate) events: Vec<Event>,
+    pub(crate) topics: Vec<Topic>,
+    pub(crate) touched: Vec<(Revision, Touched)>,
+}
+
+/// The result of a successful command.
+#[derive(Debug)]
+pub(crate) struct Applied<A> {
+    pub(crate) answer: A,
+    /// Whether the request had already been carried out earlier.
+    pub(crate) replayed: bool,
+}
+
+impl<A> Applied<A> {
+    pub(crate) fn new(answer: A) -> Self {
+        Self {
+            answer,
+            replayed: false,
+        }
+    }
+}
+
+/// Like [`Applied`], but for a command of any type.
+#[derive(Debug)]
+pub(crate) struct AppliedAny {
+    pub(crate) response: Response,
+    pub(crate) replayed: bool,
+    /// The value to store under the command's idempotency key.
+    pub(crate) dedup_result: Option<StoredResult>,
+}
+
+impl<'a, V: View> Context<'a, V> {
+    pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, asking: RequestInfo, now: StartState) -> Self {
+        let RequestInfo {
+            who,
+            conditions,
+            key,
+            request_id,
+        } = asking;
+        let StartState {
+            rev,
+            system,
+            version,
+            wall_ms,
+        } = now;
+        Self {
+            state,
+            space,
+            caller: who,
+            rev,
+            wall_ms,
+            system,
+            version,
+            key,
+            request_id,
+            conditions,
+            changed: false,
+            changed_before: false,
+            persists_clock: false,
+            emitted: EventBatch::default(),
+        }
+    }
+
+    /// Runs a command if the cluster version allows it. It is not enough that this build knows the command, because all
+    /// nodes must decide the same. If `keep` is true, the result includes the value to store under the idempotency key.
+    pub(crate) fn run(&mut self, command: Command, keep: bool) -> Result<AppliedAny, Stop> {
+        let (needed, version) = (command.traits().since, self.version);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        command.apply(self, keep)
+    }
+
+    /// Ends the last revision of a successful command and returns the command's effects.
+    pub(crate) fn finish(mut self) -> Effects {
+        self.next_revision();
+        Effects {
+            system: self.system,
+            changed: self.changed_before,
+            persists_clock: self.persists_clock,
+            emitted: self.emitted,
+        }
+    }
+
+    /// Ends the current revision, so that later writes get a new one. Does nothing if the current revision has no
+    /// changes, so revisions have no gaps.
+    pub(crate) fn next_revision(&mut self) {
+        let EventBatch { events, touched, .. } = &self.emitted;
+        let last_named = events
+            .last()
+            .map(|event| event.rev)
+            .max(touched.last().map(|(rev, _)| *rev));
+        let named = last_named == Some(self.rev);
+        assert_eq!(self.changed, named, "the journal must list exactly the changes made");
+        if self.changed {
+            self.system.revision = self.rev;
+            self.rev = Revision(self.rev.0 + 1);
+            (self.changed, self.changed_before) = (false, true);
+        }
+    }
+
+    /// Stores the replicated clock even if nothing else changes. A command that starts a ttl without taking a revision
+    /// needs this. Otherwise a new leader, which continues from the stored clock, would set the time back.
+    pub(crate) fn persist_clock(&mut self) {
+        self.persists_clock = true;
+    }
+
+    /// Clears the request's conditions after they were checked, so that they do not apply to later steps.
+    pub(crate) fn drop_conditions(&mut self) {
+        self.conditions = Conditions::default();
+    }
+
+    /// Wraps the value of a field that was added in cluster version `FORM`. Below that version the field stays empty.
+    pub(crate) fn since<const FORM: u8, T: Default>(&self, value: T) -> Since<FORM, T> {
+        match self.version >= u32::from(FORM) {
+            true => Since(value),
+            false => Since::default(),
+        }
+    }
+
+    pub(crate) fn read(&self) -> Reader<'_, Overlay<V>> {
+        Reader {
+            view: &*self.state,
+            space: self.space,
+        }
+    }
+
+    /// Reads a row without caching it, for rows that no other command in the entry will need.
+    pub(crate) fn read_uncached<'k, K: RowKey<'k>>(&self, key: K) -> Result<Option<K::Row>, Stop> {
+        let value = self.state.get_once(&key.encode(self.space))?;
+        Ok(value
+            .map(|bytes| K::Row::from_bytes(&bytes))
+            .transpose()
+            .map_err(Fatal::from)?)
+    }
+
+    pub(crate) fn put<'k, K: RowKey<'k>>(&mut self, key: K, row: &K::Row) {
+        self.changed = true;
+        self.put_invisible(key, row);
+    }
+
+    /// Writes a bookkeeping row. Clients see no change, so the write takes no revision.
+    pub(crate) fn put_invisible<'k, K: RowKey<'k>>(&mut self, key: K, row: &K::Row) {
+        let value = row.to_bytes();
+        assert!(
+            codec::form(&value).is_some_and(|form| u32::from(form) <= self.version),
+            "a row written at cluster version {} uses a field of a later version: {key:?}",
+            self.version
+        );
+        self.state.put(key.encode(self.space), value);
+    }
+
+    pub(crate) fn delete<'k>(&mut self, key: impl RowKey<'k>) {
+        self.changed = true;
+        self.delete_invisible(key);
+    }
+
+    /// See [`Self::put_invisible`].
+    pub(crate) fn delete_invisible<'k>(&mut self, key: impl RowKey<'k>) {
+        self.state.delete(key.encode(self.space));
+    }
+
+    pub(crate) fn delete_group(&mut self, group: &KeyGroup) {
+        self.changed = true;
+        let range = group.range(self.space);
+        self.state.delete_range(range.start, range.end);
+    }
+
+    pub(crate) fn delete_keys(&mut self, range: Range<Vec<u8>>) {
+        self.changed = true;
+        self.state.delete_range(range.start, range.end);
+    }
+
+    /// Deletes a group of rows only if it has any. Use it for groups that are usually empty, because every range
+    /// deletion slows down later reads.
+    pub(crate) fn delete_if_any(&mut self, group: &KeyGroup) -> Result<(), Fatal> {
+        let range = group.range(self.space);
+        if !self.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
+            self.delete_group(group);
+        }
+        Ok(())
+    }
+
+    /// Emits an event to the room's current watchers without storing it in the room's feed.
+    pub(crate) fn emit(&mut self, room: RoomId, body: EventBody) {
+        self.emitted.events.push(Event {
+            space: self.space,
+            room,
+            rev: self.rev,
+            body,
+        });
+    }
+
+    /// Records a change in the journal, for changes that have no room event.
+    pub(crate) fn touch(&mut self, what: Touched) {
+        // A sweep may touch the same lock several times in a row.
+        if self.emitted.touched.last() != Some(&(self.rev, what)) {
+            self.emitted.touched.push((self.rev, what));
+        }
+    }
+
+    /// Wakes the watchers of a topic.
+    pub(crate) fn wake(&mut self, topic: Topic) {
+        self.emitted.topics.push(topic);
+    }
+
+    /// Returns the replicated clock of the current entry.
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.system.elapsed_ms
+    }
+
+    pub(crate) fn timers(&self) -> Result<TimersRow, Fatal> {
+        Ok(self.read().row(at::Timers {})?.unwrap_or_default())
+    }
+
+    /// Emits an event to the room's watchers and stores it in the room's feed for later readers.
+    ///
+    /// A revision has at most one event per room. It never has both a feed event and new messages in the same room,
+    /// because a position inside a revision counts either feed events or messages.
+    pub(crate) fn emit_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
+        debug_assert!(
+            self.emitted
+                .events
+                .last()
+                .is_none_or(|event| (event.room, event.rev) != (room, self.rev)),
+            "a revision has at most one event per room"
+        );
+        self.put(
+            at::Feed {
+                room,
+                rev: self.rev,
+                index: 0,
+            },
+            &FeedRow { body: body.clone() },
+        );
+        if self.version >= FEEDS {
+            let mut tail = self.read().tail(room)?;
+            tail.feed_rev = Since(self.rev);
+            self.put(at::RoomTail { room }, &tail);
+        }
+        self.emit(room, body);
+        Ok(())
+    }
+
+    /// Checks the request's conditions (412). `entity` is the entity's current revision, or `None` if it does not
+    /// exist. Call this after the checks for 404 and 403, and before those for 409 and 422.
+    pub(crate) fn check_conditions(&self, entity: Option<Revision>) -> Result<(), Stop> {
+        if let Some(lock) = &self.conditions.if_lock {
+            locks::check_held(self, lock)?;
+        }
+        if let Some(wanted) = self.conditions.if_match
+            && entity != Some(wanted)
+        {
+            return Err(Refusal::IfMatch { wanted, found: entity }.into());
+        }
+        if let Some(any) = &self.conditions.if_match_any.0
+            && !any.holds(entity)
+        {
+            return Err(Refusal::IfMatchAny { found: entity }.into());
+        }
+        if let Some(found) = entity
+            && self.conditions.if_none_match
+        {
+            return Err(Refusal::IfNoneMatch { found }.into());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,305 @@
+//! Idempotency keys. A request that repeats a key gets the first result again, for 24 hours on the replicated clock.
+//! Keys are scoped to the caller's id. A record holds only references, never content. The rest of the response is
+//! rebuilt from the repeated command, which equals the first one if the fingerprints match.
+//!
+//! Some failures are not recorded: invalid requests, unknown callers, and this module's own refusals.
+
+use super::outcome::Response;
+use super::rules::ReplayContext;
+use crate::engine::command::{Command, Idempotency};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::AuthenticatedCaller;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, split_fatal};
+use crate::engine::rows::{DedupExpiryRow, DedupRow, Row, StoredResult, SystemRow};
+use crate::engine::view::{Overlay, View};
+use crate::ids::{SpaceId, UserId};
+use crate::limits::{DEDUP_RECORDS_MAX, DEDUP_SWEPT_MAX, DEDUP_TTL_MS};
+
+/// The result of looking up an idempotency key.
+pub(super) enum Lookup {
+    /// The key is new. Run the command and record its result.
+    New(NewKey),
+    /// The key was used before, with this result.
+    Replay(StoredResult),
+    /// The key was used for a different request, or the table is full.
+    Refused(Rejection),
+}
+
+/// The data needed to record a result under a new key.
+pub(super) struct NewKey {
+    caller: UserId,
+    key: String,
+    fingerprint: u128,
+    /// The expiry time of an old record under this key that has expired but has not been swept yet.
+    replaces_ms: Option<u64>,
+}
+
+/// Looks up the caller's key at the time in `system`.
+pub(super) fn look_up<V: View>(
+    state: &Overlay<V>,
+    space: SpaceId,
+    system: &SystemRow,
+    who: &AuthenticatedCaller,
+    idempotency: &Idempotency,
+) -> Result<Lookup, Fatal> {
+    let key = at::Dedup {
+        caller: who.id,
+        key: &idempotency.key,
+    }
+    .encode(space);
+    let record = state
+        .get_once(&key)?
+        .map(|bytes| DedupRow::from_bytes(&bytes))
+        .transpose()?;
+    if let Some(record) = &record
+        && record.expires_ms > system.elapsed_ms
+    {
+        if record.fingerprint != idempotency.fingerprint {
+            return Ok(Lookup::Refused(Refusal::KeyUsed.into()));
+        }
+        return Ok(Lookup::Replay(record.decided.clone()));
+    }
+    let sweepable = system.dedup_oldest_ms.is_some_and(|oldest| oldest <= system.elapsed_ms);
+    if system.dedup_records >= DEDUP_RECORDS_MAX && record.is_none() && !sweepable {
+        let detail = "too many idempotency keys were used in the last 24 hours";
+        return Ok(Lookup::Refused(Rejection::new(Code::RateLimited, detail)));
+    }
+    Ok(Lookup::New(NewKey {
+        caller: who.id,
+        key: idempotency.key.clone(),
+        fingerprint: idempotency.fingerprint,
+        replaces_ms: record.map(|record| record.expires_ms),
+    }))
+}
+
+/// Rebuilds the response for a command that is repeated with the same key.
+pub(super) fn replay<V: View>(
+    command: &Command,
+    decided: StoredResult,
+    now: &mut ReplayContext<'_, V>,
+) -> Result<Result<Response, Rejection>, Fatal> {
+    match decided {
+        StoredResult::Refused(rejection) => Ok(Err(rejection)),
+        StoredResult::RefusedFor(refusal) => Ok(Err(refusal.into())),
+        answered => Ok(split_fatal(command.again(answered, now))?.map_err(Rejection::from)),
+    }
+}
+
+/// Replaces the provisional result `open` in a record with the final result. Does nothing if the record is gone or
+/// holds a different result.
+pub(crate) fn finalize_result<V: View>(
+    state: &mut Overlay<V>,
+    space: SpaceId,
+    caller: UserId,
+    key: &str,
+    open: &StoredResult,
+    decided: StoredResult,
+) -> Result<(), Fatal> {
+    let place = at::Dedup { caller, key }.encode(space);
+    let record = state.get_once(&place)?.map(|bytes| DedupRow::from_bytes(&bytes));
+    if let Some(record) = record.transpose()?
+        && record.decided == *open
+    {
+        state.put(place, DedupRow { decided, ..record }.to_bytes());
+    }
+    Ok(())
+}
+
+/// Deletes a bounded number of expired records. Skips the scan if none has expired.
+pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mut SystemRow) -> Result<(), Fatal> {
+    let Some(oldest_ms) = system.dedup_oldest_ms.filter(|oldest| *oldest <= system.elapsed_ms) else {
+        return Ok(());
+    };
+    // Start at the oldest record, because the range before it is full of tombstones.
+    let from = at::DedupExpiry {
+        expires_ms: oldest_ms,
+        caller: UserId::ROOT,
+        key: "",
+    }
+    .encode(space);
+    let to = KeyGroup::all::<at::DedupExpiry>().range(space).end;
+    let queue = state.scan(&from, &to, false, DEDUP_SWEPT_MAX + 1)?;
+    system.dedup_oldest_ms = None;
+    for (n, (place, _)) in queue.into_iter().enumerate() {
+        let at::DedupExpiry {
+            expires_ms,
+            caller,
+            key,
+        } = RowKey::decode(&place)?;
+        if expires_ms > system.elapsed_ms || n == DEDUP_SWEPT_MAX {
+            system.dedup_oldest_ms = Some(expires_ms);
+            break;
+        }
+        state.delete(at::Dedup { caller, key }.encode(space));
+        state.delete(place);
+        system.dedup_records -= 1;
+    }
+    Ok(())
+}
+
+/// Writes the record and adds it to the end of the expiry queue. It sorts last because the clock never goes back.
+pub(super) fn store<V: View>(
+    state: &mut Overlay<V>,
+    space: SpaceId,
+    system: &mut SystemRow,
+    ticket: NewKey,
+    decided: StoredResult,
+) -> Result<(), Fatal> {
+    let NewKey {
+        caller,
+        key,
+        fingerprint,
+        replaces_ms,
+    } = ticket;
+    let record = at::Dedup { caller, key: &key }.encode(space);
+    if let Some(expires_ms) = replaces_ms {
+        // This command's sweep may already have deleted the old record and lowered the count.
+        let place = at::DedupExpiry {
+            expires_ms,
+            caller,
+            key: &key,
+        }
+        .encode(space);
+        if state.get_once(&place)?.is_some() {
+            state.delete(place);
+            system.dedup_records -= 1;
+        }
+    }
+    let expires_ms = system.elapsed_ms.saturating_add(DEDUP_TTL_MS);
+    state.put(
+        record,
+        DedupRow {
+            fingerprint,
+            expires_ms,
+            decided,
+        }
+        .to_bytes(),
+    );
+    state.put(
+        at::DedupExpiry {
+            expires_ms,
+            caller,
+            key: &key,
+        }
+        .encode(space),
+        DedupExpiryRow {}.to_bytes(),
+    );
+    system.dedup_records += 1;
+    system.dedup_oldest_ms.get_or_insert(expires_ms);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::accounts::users::DeleteUser;
+    use crate::engine::command::{Caller, Conditions, EntryMeta, Envelope};
+    use crate::engine::keys::Key;
+    use crate::engine::memory::Memory;
+    use crate::engine::read::Reader;
+
+    fn keyed(key: &str) -> Envelope {
+        Envelope {
+            space: SpaceId::MAIN,
+            caller: Caller::Root,
+            request_id: String::new(),
+            idempotency: Some(Idempotency {
+                key: key.to_owned(),
+                fingerprint: 0,
+            }),
+            conditions: Conditions::default(),
+            // This command is refused, and the refusal is recorded.
+            command: DeleteUser {
+                user: "nobody".to_owned(),
+            }
+            .into(),
+        }
+    }
+
+    fn apply(memory: &mut Memory, elapsed_ms: u64, key: &str) -> super::super::Outcome {
+        let mut state = Overlay::new(memory.snapshot());
+        let outcome = super::super::apply(&mut state, EntryMeta { elapsed_ms, wall_ms: 0 }, keyed(key)).unwrap();
+        let changes = state.into_changes();
+        memory.write(changes);
+        outcome
+    }
+
+    fn system(memory: &Memory) -> SystemRow {
+        Reader {
+            view: memory,
+            space: SpaceId::MAIN,
+        }
+        .system()
+        .unwrap()
+    }
+
+    /// The counters match what a scan finds while keys are added, expire and are reused, often in the same millisecond.
+    #[test]
+    fn counters_match_a_scan() {
+        let mut memory = Memory::new();
+        // A linear congruential generator is random enough here.
+        let mut random = 1u64;
+        let mut next = |bound: u64| {
+            random = random
+                .wrapping_mul(6_364_136_223_846_793_005)
+                .wrapping_add(1_442_695_040_888_963_407);
+            (random >> 33) % bound
+        };
+        let (mut elapsed_ms, mut swept, mut renewed) = (0, false, false);
+        for _ in 0..2000 {
+            match next(20) {
+                0 => elapsed_ms += DEDUP_TTL_MS / 2,
+                1..5 => elapsed_ms += next(2) * 1000,
+                _ => {}
+            }
+            let before = system(&memory).dedup_records;
+            let outcome = apply(&mut memory, elapsed_ms, &next(40).to_string());
+            let system = system(&memory);
+            swept |= system.dedup_records < before;
+            renewed |= !outcome.replayed && system.dedup_records == before;
+
+            let mut records = 0;
+            let mut queue = Vec::new();
+            for (key, _) in memory.snapshot().iter() {
+                match Key::decode(key).unwrap().1 {
+                    Key::Dedup(at::Dedup { .. }) => records += 1,
+                    Key::DedupExpiry(at::DedupExpiry { expires_ms, .. }) => queue.push(expires_ms),
+                    _ => {}
+                }
+            }
+            assert_eq!(
+                (system.dedup_records, system.dedup_records),
+                (records, queue.len() as u64)
+            );
+            assert!(
+                system.dedup_oldest_ms.is_some_and(|oldest| oldest <= queue[0]),
+                "{system:?} {queue:?}"
+            );
+        }
+        assert!(swept && renewed, "the test must cover a sweep and a reused key");
+    }
+
+    #[test]
+    fn a_full_table_refuses_new_keys_until_something_expires() {
+        let mut memory = Memory::new();
+        apply(&mut memory, 0, "old");
+        let mut full = system(&memory);
+        full.dedup_records = DEDUP_RECORDS_MAX;
+        memory.write(vec![crate::engine::view::Change::Put {
+            key: at::System {}.encode(SpaceId::MAIN),
+            value: full.to_bytes(),
+        }]);
+        let before = memory.clone();
+        let refused = apply(&mut memory, 1, "new");
+        assert_eq!(refused.response.unwrap_err().code, Code::RateLimited);
+        assert!(memory == before);
+        // A recorded key is still replayed, and frees a slot when it expires.
+        assert!(apply(&mut memory, DEDUP_TTL_MS - 1, "old").replayed);
+        assert!(memory == before);
+        let outcome = apply(&mut memory, DEDUP_TTL_MS, "new");
+        assert_eq!(outcome.response.unwrap_err().code, Code::NotFound);
+        assert_eq!(system(&memory).dedup_records, DEDUP_RECORDS_MAX);
+        assert!(apply(&mut memory, DEDUP_TTL_MS, "new").replayed);
+    }
+}

@@ -1,0 +1,176 @@
+//! Applies commands to the state.
+//!
+//! [`apply`] is the only entry point. It runs the checks in the order that the API contract specifies, runs the command
+//! on a savepoint, and keeps or rolls back the writes. Each command implements `Rules` in the file of its concept.
+//!
+//! Three rules hold for every command:
+//! - A command that changes something takes one new revision, however much it changes. Consecutive receipts in one log
+//!   entry share a revision, because they are frequent and nobody reads the state between them. A command takes several
+//!   revisions only if each part needs its own: the operations of a transaction, the grants of one lock, and the
+//!   expirations in a sweep.
+//! - A command that changes nothing (a refusal, a replay, a repeated join, a patch that sets the current values) takes
+//!   no revision and writes nothing. Its result is still recorded if it has an idempotency key. A heartbeat takes no
+//!   revision either, but writes its expiry time and the clock.
+//! - A refusal reports the first failed check, in the contract's order: 400, 401, replay, 404, 403, 412, 409, 422.
+
+mod access;
+mod check;
+mod context;
+pub(crate) mod dedup;
+mod outcome;
+mod rules;
+pub(crate) mod timers;
+
+pub(crate) use access::RoomAccess;
+pub(crate) use context::{Applied, AppliedAny, Context};
+use context::{EventBatch, RequestInfo, StartState};
+pub use outcome::{
+    Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Renewed, Response, SendResponse,
+    Sent, SentBatch, SessionCreated, ShareRenewed, Swept, VersionRaised,
+};
+pub use rules::{CommandProperties, TypedCommand};
+pub(crate) use rules::{Idempotent, ReplayContext, Rules};
+
+use crate::engine::command::{Command, EntryMeta, Envelope};
+use crate::engine::keys::{RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Rejection, split_fatal};
+use crate::engine::rows::{Row, StoredResult, SystemRow};
+use crate::engine::version::{AUDIT, MODERATION};
+use crate::engine::view::{Overlay, View};
+use crate::feeds::audit;
+use crate::ids::{Revision, SpaceId};
+use crate::moderation::retention;
+use crate::planted::{Bug, is_planted};
+
+/// Applies one command. A refused command writes nothing except the record of its idempotency key.
+///
+/// An error means that the state is damaged or cannot be read. The caller must then discard the overlay.
+pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Envelope) -> Result<Outcome, Fatal> {
+    let space = envelope.space;
+    let mut system = Reader { view: &*state, space }.system()?;
+    let (was_ms, was_at) = (system.elapsed_ms, system.revision);
+    let stamped_ms = match is_planted(Bug::ExpiryByLocalClock) {
+        true => meta.wall_ms,
+        false => meta.elapsed_ms,
+    };
+    // The replicated clock never goes back, even if a leader stamped an earlier time.
+    system.elapsed_ms = system.elapsed_ms.max(stamped_ms);
+    let version = Reader { view: &*state, space }.version()?;
+    let outcome =
+        |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, told: EventBatch| Outcome {
+            response,
+            replayed,
+            epoch: system.epoch,
+            revision: system.revision,
+            events: told.events,
+            touched: told.touched,
+            topics: told.topics,
+        };
+
+    if let Err(rejection) = check::envelope(&mut envelope, version) {
+        return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
+    }
+    let who = match split_fatal(Reader { view: &*state, space }.authenticate(&envelope.caller, system.elapsed_ms))? {
+        Ok(who) => who,
+        Err(refusal) => return Ok(outcome(Err(refusal.into()), false, &system, EventBatch::default())),
+    };
+    let ticket = match &envelope.idempotency {
+        None => None,
+        Some(idempotency) => match dedup::look_up(state, space, &system, &who, idempotency)? {
+            dedup::Lookup::New(ticket) => Some(ticket),
+            dedup::Lookup::Refused(rejection) => {
+                return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
+            }
+            dedup::Lookup::Replay(decided) => {
+                let mut now = ReplayContext {
+                    state,
+                    space,
+                    who: &who,
+                    now_ms: system.elapsed_ms,
+                };
+                let again = dedup::replay(&envelope.command, decided, &mut now)?;
+                return Ok(outcome(again, true, &system, EventBatch::default()));
+            }
+        },
+    };
+
+    // A transaction writes its own audit records, one for each operation.
+    let audit = match version >= AUDIT && !matches!(envelope.command, Command::Transact(_)) {
+        true => audit::PendingRecord::of(
+            &Reader { view: &*state, space },
+            &who,
+            &envelope.request_id,
+            &envelope.command,
+        )?,
+        false => None,
+    };
+    let is_receipt = matches!(envelope.command, Command::PutReceipts(_));
+    let shared = state
+        .shared_revision()
+        .filter(|shared| is_receipt && *shared == system.revision);
+    let savepoint = state.savepoint();
+    let key = envelope.idempotency.map(|idempotency| idempotency.key);
+    let now = StartState {
+        rev: shared.unwrap_or(Revision(system.revision.0 + 1)),
+        system: system.clone(),
+        version,
+        wall_ms: meta.wall_ms,
+    };
+    let asking = RequestInfo {
+        who,
+        conditions: envelope.conditions,
+        key,
+        request_id: envelope.request_id,
+    };
+    let mut context = Context::new(state, space, asking, now);
+    let mut result = split_fatal(context.run(envelope.command, ticket.is_some()))?;
+    let (changed, keeps_clock, told) = match &result {
+        Ok(_) => {
+            let finished = context.finish();
+            state.release(savepoint);
+            system = finished.system;
+            if finished.changed && is_receipt {
+                state.share_revision(system.revision);
+            }
+            (finished.changed, finished.persists_clock, finished.emitted)
+        }
+        Err(_) => {
+            state.rollback(savepoint);
+            (false, false, EventBatch::default())
+        }
+    };
+
+    if let (true, Ok(ran), Some(audit)) = (changed, &result, audit) {
+        audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
+    }
+
+    let keyed = ticket.is_some();
+    if changed || keyed {
+        dedup::sweep(state, space, &mut system)?;
+    }
+    if let Some(ticket) = ticket {
+        let decided = match &mut result {
+            Ok(ran) => ran
+                .dedup_result
+                .take()
+                .expect("only commands that accept an idempotency key get here with one"),
+            Err(refusal) => StoredResult::refused(refusal.clone(), version),
+        };
+        dedup::store(state, space, &mut system, ticket, decided)?;
+    }
+    if changed || keyed || keeps_clock {
+        if version >= MODERATION {
+            retention::record_hour(state, space, was_ms, system.elapsed_ms, was_at);
+        }
+        state.put(at::System {}.encode(space), system.to_bytes());
+    }
+    let replayed = result.as_ref().is_ok_and(|ran| ran.replayed);
+    let response = result.map(|ran| ran.response).map_err(Rejection::from);
+    Ok(outcome(response, replayed, &system, told))
+}
+
+/// Returns the space's replicated clock. A new leader adds its own monotonic time to this value.
+pub fn elapsed_ms<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<u64, Fatal> {
+    Ok(Reader { view, space }.system()?.elapsed_ms)
+}

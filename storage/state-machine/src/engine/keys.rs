@@ -1,0 +1,1030 @@
+//! The key layout of the state, and the row type under each key.
+//!
+//! Every key begins with its space (4 bytes) and a tag (1 byte). The space comes first so that it can later move to its
+//! own Raft group. Numbers are big-endian, so that keys sort numerically. Text comes last in a key, so it needs no
+//! terminator and sorts as text.
+
+use std::fmt::{self, Debug};
+use std::ops::Range;
+
+use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
+use crate::accounts::identities::{IdentityRow, UserIdentityRow};
+use crate::accounts::password_reset::PasswordTokenRow;
+use crate::accounts::user_data::{DataKeysRow, DataRow};
+use crate::bus::consumers::{DeadRow, QueueRow, WindowRow};
+use crate::bus::elections::{CandidateRow, ElectionRow, ElectionsRow};
+use crate::bus::incoming::IncomingRow;
+use crate::bus::locks::{SharerRow, SharerSinceRow};
+use crate::bus::records::{RecordRow, RecordTimerRow};
+use crate::bus::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
+use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
+use crate::chat::direct::DirectRow;
+use crate::chat::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnreferencedRow, UsageRow};
+use crate::chat::invitations::{InvitationRow, UserInvitationRow};
+use crate::chat::mentions::{MentionRow, ThreadMentionRow};
+use crate::chat::pins::PinRow;
+use crate::chat::push::{DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, PushKeyRow, PushSettingsRow};
+use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
+use crate::chat::threads::{LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
+use crate::engine::codec::Kind;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::*;
+use crate::feeds::audit::{AuditRow, AuditorsRow};
+use crate::feeds::changes::NamedRow;
+use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
+use crate::feeds::private_events::PrivateEventRow;
+use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::moderation::bans::BanRow;
+use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
+use crate::moderation::reports::{ReportRow, ReportedRow};
+use crate::moderation::retention::{HourRow, RetentionIndexRow};
+
+/// A row key, with the type of the row that is stored under it.
+pub(crate) trait RowKey<'a>: Copy + Debug {
+    type Row: Row;
+    const TAG: u8;
+
+    fn encode(&self, space: SpaceId) -> Vec<u8>;
+
+    /// Decodes a key of this type.
+    fn decode(bytes: &'a [u8]) -> Result<Self, Fatal>;
+}
+
+/// The event that deletes a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum DeletedWith {
+    /// The code of the row's own concept deletes it.
+    Nothing,
+    /// Deleting the user deletes the row. The key begins with the user.
+    User,
+    /// Deleting the room deletes the row. The key begins with the room.
+    Room,
+    /// Redacting the message or deleting the room deletes the row. The key begins with the room and the seq.
+    Message,
+}
+
+macro_rules! keys {
+    ($(
+        $(#[$doc:meta])*
+        $key:ident $(<$life:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $goes:ident;
+    )*) => {
+        /// One struct for each type of key.
+        pub mod at {
+            use super::*;
+
+            $(
+                $(#[$doc])*
+                #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+                pub struct $key $(<$life>)? {
+                    $(pub $field: $part,)*
+                }
+            )*
+        }
+
+        /// A key of any type, for code that scans the whole state.
+        #[derive(Clone, Copy, PartialEq, Eq)]
+        pub enum Key<'a> {
+            $($key(at::$key $(<$life>)?),)*
+        }
+
+        impl Debug for Key<'_> {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                match self {
+                    $(Key::$key(key) => key.fmt(f),)*
+                }
+            }
+        }
+
+        impl<'a> Key<'a> {
+            /// Decodes a key and its space. Returns `None` if the bytes are not a valid key.
+            pub fn decode(bytes: &'a [u8]) -> Option<(SpaceId, Key<'a>)> {
+                let mut reader = Reader(bytes);
+                let space = SpaceId(reader.u32()?);
+                let key = match reader.take::<1>()?[0] {
+                    $($tag => Key::$key(at::$key { $($field: KeyField::read(&mut reader)?,)* }),)*
+                    _ => return None,
+                };
+                reader.0.is_empty().then_some((space, key))
+            }
+        }
+
+        $(
+            impl Row for $row {
+                const KIND: Kind = Kind::new($kind, stringify!($row));
+            }
+
+            impl<'a> RowKey<'a> for at::$key $(<$life>)? {
+                type Row = $row;
+                const TAG: u8 = $tag;
+
+                fn encode(&self, space: SpaceId) -> Vec<u8> {
+                    #[allow(unused_mut)]
+                    let mut writer = Writer::new(space, $tag);
+                    $(self.$field.write(&mut writer);)*
+                    writer.0
+                }
+
+                fn decode(bytes: &'a [u8]) -> Result<Self, Fatal> {
+                    match Key::decode(bytes) {
+                        Some((_, Key::$key(key))) => Ok(key),
+                        _ => Err(Fatal::Corrupt(format!("malformed key of {}: {bytes:02x?}", stringify!($key)))),
+                    }
+                }
+            }
+
+        )*
+
+        #[cfg(test)]
+        fn encode(key: &Key<'_>, space: SpaceId) -> Vec<u8> {
+            match key {
+                $(Key::$key(key) => RowKey::encode(key, space),)*
+            }
+        }
+
+        const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$goes)),*];
+    };
+}
+
+// The first number is the key's tag, and the second is the row's kind. Neither is ever reused, and a key's layout never
+// changes.
+keys! {
+    /// The space's counters and clock: one row, written with every change.
+    System {} = 0x01, SystemRow = 16, Nothing;
+    /// The cluster version. The row is absent at version 1.
+    Version {} = 0x02, VersionRow = 29, Nothing;
+    /// The time of the next sweep of the expiry queue, and related counters.
+    Timers {} = 0x03, TimersRow = 30, Nothing;
+    /// The start of the journal.
+    JournalStart {} = 0x04, JournalStartRow = 40, Nothing;
+    /// The nodes that export the audit.
+    Auditors {} = 0x05, AuditorsRow = 135, Nothing;
+    /// The start of the journal's index by kind.
+    KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
+
+    /// A user.
+    User { user: UserId } = 0x10, UserRow = 17, Nothing;
+    /// Maps a name to the user who currently has it.
+    UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, Nothing;
+    /// A session, by its token's hash.
+    Session { token: TokenHash } = 0x12, SessionRow = 33, Nothing;
+    /// A session of the user, by the revision that created it.
+    UserSession { user: UserId, began: Revision } = 0x13, UserSessionRow = 34, Nothing;
+
+    /// Marks a user as an admin. Used to check whether another admin exists.
+    Admin { user: UserId } = 0x16, AdminRow = 47, User;
+    /// A former name of the user. It resolves to the user until the user is deleted.
+    FormerName<'a> { user: UserId, name: &'a str } = 0x17, FormerNameRow = 48, User;
+    /// The token with which the user may set a new password.
+    PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, User;
+    /// A private event of the user, by revision. See [`crate::feeds::private_events`].
+    Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User;
+    /// A room that the user is invited to.
+    UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, User;
+    /// A block of `other` by `user`.
+    Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, User;
+    /// Marks a user who has ever been blocked.
+    Shunned { user: UserId } = 0x1c, EverBlockedRow = 59, User;
+    /// The direct room of two people. `one` has the lower id.
+    Direct { one: UserId, two: UserId } = 0x1d, DirectRow = 60, User;
+    /// Maps an external identity to its user.
+    Identity<'a> { name: &'a str } = 0x1e, IdentityRow = 133, Nothing;
+    /// An external identity of the user.
+    UserIdentity<'a> { user: UserId, name: &'a str } = 0x1f, UserIdentityRow = 134, User;
+    /// The list of keys in the user's private data.
+    DataKeys { user: UserId } = 0x14, DataKeysRow = 45, User;
+    /// One value in the user's private data.
+    Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, User;
+
+    /// The position up to which changes have been claimed for push notifications.
+    Notifier {} = 0x80, NotifierRow = 160, Nothing;
+    /// The key that signs web push requests.
+    PushKey {} = 0x81, PushKeyRow = 161, Nothing;
+    /// The user's devices for push notifications.
+    Devices { user: UserId } = 0x82, DevicesRow = 162, Nothing;
+    /// The user's push settings.
+    Wishes { user: UserId } = 0x83, PushSettingsRow = 163, User;
+    /// A user who is notified of all messages.
+    Eager { user: UserId } = 0x84, NotifyAllRow = 164, Nothing;
+    /// Marks an imported thread reply, which triggers no notifications.
+    ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedReplyRow = 165, Message;
+
+    /// The fields of a room that rarely change: name, kind, title, attributes.
+    Room { room: RoomId } = 0x20, RoomRow = 19, Nothing;
+    /// Maps a name to the room that currently has it.
+    RoomName<'a> { name: &'a str } = 0x21, RoomNameRow = 20, Nothing;
+    /// The fields of a room that change with every message, such as its last seq.
+    RoomTail { room: RoomId } = 0x22, RoomTailRow = 21, Nothing;
+    /// A member, keyed by name so that the list is ordered. The row holds the user's id, so that a later user with the
+    /// same name is not a member.
+    Member<'a> { room: RoomId, user: &'a str } = 0x23, MemberRow = 22, Room;
+    /// A room that the user is a member of, keyed by the room's name so that the list is ordered. The row holds the
+    /// room's id.
+    UserRoom<'a> { user: UserId, room: &'a str } = 0x24, UserRoomRow = 23, Nothing;
+
+    /// A user who is banned from the room.
+    Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, Room;
+    /// A user who is invited to the room.
+    Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room;
+
+    /// Marks a room that has a retention limit.
+    Forgetful { room: RoomId } = 0x28, RetentionIndexRow = 128, Room;
+    /// The progress of redacting all messages of one sender, by the revision that started it.
+    Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, Room;
+    /// Marks an unfinished `Purge`.
+    Purging { room: RoomId, began: Revision } = 0x2a, PendingPurgeRow = 130, Room;
+
+    /// A deleted room that had too many members to notify each of them.
+    GoneRoom { room: RoomId } = 0x25, DeletedRoomRow = 51, Nothing;
+
+    /// A message.
+    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room;
+    /// The message that a sender first sent under a `client_id`.
+    ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
+    /// A room event other than a send. `index` numbers the events of a revision, from 0.
+    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room;
+    /// An earlier text of a message, by the revision that set it.
+    MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message;
+
+    /// The reactions to a message, each with its count.
+    Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message;
+    /// One user's reactions to a message.
+    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message;
+    /// A pinned message.
+    Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, Message;
+    /// A message that mentions the user. Root's id stands for a mention of the whole room.
+    Mention { room: RoomId, user: UserId, seq: Seq } = 0x37, MentionRow = 52, Room;
+
+    /// The thread under a message, with its number of replies.
+    Thread { room: RoomId, seq: Seq } = 0x38, ThreadRow = 53, Room;
+    /// A reply in a thread.
+    Answer { room: RoomId, thread: Seq, seq: Seq } = 0x39, ReplyRow = 54, Room;
+    /// A thread, keyed by its last reply so that the list is ordered.
+    LastAnswer { room: RoomId, seq: Seq } = 0x3a, LastReplyRow = 55, Room;
+    /// How far a member has read a thread.
+    ThreadRead { room: RoomId, user: UserId, thread: Seq } = 0x3b, ThreadReadRow = 56, Room;
+    /// A thread reply that mentions the member. It is kept until the member has read the thread that far.
+    ThreadMention { room: RoomId, user: UserId, thread: Seq, seq: Seq } = 0x3d, ThreadMentionRow = 207, Room;
+
+    /// A user who has reported the message.
+    Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
+
+    /// A file content, by its digest.
+    Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;
+    /// A file content, by the revision that added it.
+    Kept { since: Revision } = 0x71, ContentByRevisionRow = 141, Nothing;
+    /// An uploaded file.
+    File { file: FileId } = 0x72, FileRow = 142, Nothing;
+    /// A room whose messages refer to the file.
+    FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, Nothing;
+    /// The reverse index of `FileRoom`. It outlives the room until the sweep has released the file.
+    RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, Nothing;
+    /// A deleted room that still has `RoomFile` rows.
+    DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
+    /// The removal queue of files without references.
+    Unnamed { goes_ms: u64, file: FileId } = 0x76, UnreferencedRow = 146, Nothing;
+    /// The size and number of the user's files, for the quota.
+    Usage { user: UserId } = 0x77, UsageRow = 147, User;
+
+    /// The result stored under an idempotency key. The caller is a user or root.
+    Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, Nothing;
+    /// The expiry queue of `Dedup` records.
+    DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, Nothing;
+    /// The expiry queue for everything in [`Expiring`].
+    Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
+
+    /// A report about a message, by the revision that created it.
+    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing;
+
+    /// A lock and its exclusive holder.
+    Lock { lock: LockId } = 0x50, LockRow = 35, Nothing;
+    /// Maps a name to its lock.
+    LockName<'a> { name: &'a str } = 0x51, LockNameRow = 36, Nothing;
+    /// A waiter for the lock, keyed by the revision at which it began to wait, so that waiters are served in order.
+    Waiter { lock: LockId, since: Revision } = 0x52, WaiterRow = 37, Nothing;
+    /// A lock waiter, indexed by the node on which it waits.
+    HomeWaiter { node: u64, lock: LockId, since: Revision } = 0x53, NodeWaiterRow = 38, Nothing;
+    /// A holder of a shared lock.
+    Sharer { lock: LockId, token: FencingToken } = 0x54, SharerRow = 170, Nothing;
+    /// A holder of a shared lock, indexed by the revision of its request.
+    SharerSince { lock: LockId, since: Revision } = 0x55, SharerSinceRow = 171, Nothing;
+
+    /// Counters over all elections.
+    Elections {} = 0x56, ElectionsRow = 172, Nothing;
+    /// An election and its leader.
+    Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, Nothing;
+    /// A candidate, by the revisions that created the election and the candidate.
+    Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, Nothing;
+
+    /// A record, by its collection and key: see `joined`.
+    Record<'a> { name: &'a str } = 0x90, RecordRow = 175, Nothing;
+    /// A record with a ttl, by the revision of its last change.
+    RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, Nothing;
+
+    /// Counters over all services.
+    Services {} = 0x92, ServicesRow = 177, Nothing;
+    /// A service that has instances.
+    Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, Nothing;
+    /// An instance, by its service and name: see `joined`.
+    Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, Nothing;
+    /// An instance's expiry timer, by the revision of the instance's last change.
+    InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, Nothing;
+
+    /// The name of an object that a revision changed, for objects that have no numeric id for the journal.
+    Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, Nothing;
+    /// The settings of a consumer group or a hook.
+    Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, Nothing;
+    /// A queue's cursor and pending changes, by the revision that created the queue.
+    Window { queue: Revision } = 0xa2, WindowRow = 202, Nothing;
+    /// A dead letter of a queue.
+    Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, Nothing;
+    /// An incoming hook, by the hash of its secret.
+    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room;
+
+    /// The changes of a log entry, by its first revision.
+    Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
+    /// A block of revisions in which the journal has a change of this kind.
+    KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, Nothing;
+    /// The audit records of a revision.
+    Audit { rev: Revision } = 0x63, AuditRow = 136, Nothing;
+    /// An hour of the replicated clock in which changes were made. Used to find revisions by age.
+    Hour { hour: u64 } = 0x62, HourRow = 63, Nothing;
+    /// The cursor of a journal follower.
+    Place<'a> { name: &'a str } = 0x61, CursorRow = 41, Nothing;
+}
+
+/// An item in the expiry queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Expiring {
+    /// A held lock loses its holder, and a free lock is deleted.
+    Lock(LockId),
+    Waiter(LockId, Revision),
+    Session(UserId, Revision),
+    Sharer(LockId, FencingToken),
+    /// As in [`at::Candidate`].
+    Candidate(Revision, Revision),
+    /// As in [`at::RecordTimer`].
+    Record(Revision),
+    /// As in [`at::InstanceTimer`].
+    Instance(Revision),
+}
+
+/// The tags of the `Expiring` variants in the expiry queue's keys. Tags are never reused.
+mod expiring {
+    pub(super) const LOCK: u8 = 1;
+    pub(super) const WAITER: u8 = 2;
+    pub(super) const SESSION: u8 = 3;
+    pub(super) const SHARER: u8 = 4;
+    pub(super) const CANDIDATE: u8 = 5;
+    pub(super) const RECORD: u8 = 6;
+    pub(super) const INSTANCE: u8 = 7;
+}
+
+/// Joins a name and a text, because a key can have only one text field. Names cannot contain `/`, so all keys with the
+/// same name are adjacent.
+pub(crate) fn joined(name: &str, text: &str) -> String {
+    format!("{name}/{text}")
+}
+
+/// Splits a text that [`joined`] produced.
+pub(crate) fn split_joined(text: &str) -> Result<(&str, &str), Fatal> {
+    let parts = text.split_once('/');
+    parts.ok_or_else(|| Fatal::Corrupt(format!("malformed key: {text:?}")))
+}
+
+/// A contiguous range of keys: all keys of one type, or those that begin with the same fields.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct KeyGroup {
+    tag: u8,
+    first: Vec<u8>,
+}
+
+impl KeyGroup {
+    pub(crate) fn all<'k, K: RowKey<'k>>() -> Self {
+        Self {
+            tag: K::TAG,
+            first: Vec::new(),
+        }
+    }
+
+    /// Selects the keys that begin with `first`, which is the key's first field or a pair of its first two fields.
+    pub(crate) fn of<'k, K: RowKey<'k>>(first: impl KeyPrefix) -> Self {
+        Self::with_tag(K::TAG, first)
+    }
+
+    /// Selects the keys whose text begins with `text`. Only for keys that have no other field.
+    pub(crate) fn with_text_prefix<'k, K: RowKey<'k>>(text: &str) -> Self {
+        Self {
+            tag: K::TAG,
+            first: text.as_bytes().to_vec(),
+        }
+    }
+
+    fn with_tag(tag: u8, first: impl KeyPrefix) -> Self {
+        let mut writer = Writer(Vec::new());
+        first.write_first(&mut writer);
+        Self { tag, first: writer.0 }
+    }
+
+    /// Returns the group's key range: `start <= key < end`.
+    pub(crate) fn range(&self, space: SpaceId) -> Range<Vec<u8>> {
+        let mut start = Writer::new(space, self.tag);
+        start.bytes(&self.first);
+        let end = after_prefix(&start.0);
+        start.0..end
+    }
+}
+
+/// Returns the key groups that are deleted with a user.
+pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::User);
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, user))
+}
+
+/// Returns the key groups that are deleted with a room.
+pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, goes)| matches!(goes, DeletedWith::Room | DeletedWith::Message));
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, room))
+}
+
+/// Returns the key groups that are deleted when a message is redacted.
+pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::Message);
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, (room, seq)))
+}
+
+/// Returns the key ranges of the messages `from..to` and of the rows that belong to them.
+pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
+    let own = [
+        <at::Message as RowKey>::TAG,
+        <at::Thread as RowKey>::TAG,
+        <at::Answer as RowKey>::TAG,
+    ];
+    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::Message);
+    theirs.map(|(tag, _)| *tag).chain(own).map(move |tag| {
+        let place = |seq: Seq| {
+            let mut writer = Writer::new(space, tag);
+            (room, seq).write_first(&mut writer);
+            writer.0
+        };
+        place(from)..place(to)
+    })
+}
+
+/// A field of a key.
+trait KeyField<'a>: Sized {
+    fn write(&self, writer: &mut Writer);
+    fn read(reader: &mut Reader<'a>) -> Option<Self>;
+}
+
+macro_rules! numbers {
+    ($($id:ident),*) => {$(
+        impl KeyField<'_> for $id {
+            fn write(&self, writer: &mut Writer) {
+                writer.number(self.0);
+            }
+
+            fn read(reader: &mut Reader<'_>) -> Option<Self> {
+                reader.u64().map($id)
+            }
+        }
+    )*};
+}
+
+numbers!(UserId, RoomId, LockId, Revision, Seq, FencingToken);
+
+impl KeyField<'_> for u64 {
+    fn write(&self, writer: &mut Writer) {
+        writer.number(*self);
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        reader.u64()
+    }
+}
+
+impl KeyField<'_> for u32 {
+    fn write(&self, writer: &mut Writer) {
+        writer.bytes(&self.to_be_bytes());
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        reader.u32()
+    }
+}
+
+macro_rules! arrays {
+    ($($id:ident),*) => {$(
+        impl KeyField<'_> for $id {
+            fn write(&self, writer: &mut Writer) {
+                writer.bytes(&self.0);
+            }
+
+            fn read(reader: &mut Reader<'_>) -> Option<Self> {
+                reader.take().map($id)
+            }
+        }
+    )*};
+}
+
+arrays!(TokenHash, Digest, FileId);
+
+impl<'a> KeyField<'a> for &'a str {
+    fn write(&self, writer: &mut Writer) {
+        writer.bytes(self.as_bytes());
+    }
+
+    /// Reads the rest of the key.
+    fn read(reader: &mut Reader<'a>) -> Option<Self> {
+        std::str::from_utf8(std::mem::take(&mut reader.0)).ok()
+    }
+}
+
+impl KeyField<'_> for Expiring {
+    fn write(&self, writer: &mut Writer) {
+        match *self {
+            Expiring::Lock(lock) => {
+                writer.bytes(&[expiring::LOCK]);
+                lock.write(writer);
+            }
+            Expiring::Waiter(lock, since) => {
+                writer.bytes(&[expiring::WAITER]);
+                (lock, since).write_first(writer);
+            }
+            Expiring::Session(user, began) => {
+                writer.bytes(&[expiring::SESSION]);
+                (user, began).write_first(writer);
+            }
+            Expiring::Sharer(lock, token) => {
+                writer.bytes(&[expiring::SHARER]);
+                (lock, token).write_first(writer);
+            }
+            Expiring::Candidate(election, since) => {
+                writer.bytes(&[expiring::CANDIDATE]);
+                (election, since).write_first(writer);
+            }
+            Expiring::Record(rev) => {
+                writer.bytes(&[expiring::RECORD]);
+                rev.write(writer);
+            }
+            Expiring::Instance(rev) => {
+                writer.bytes(&[expiring::INSTANCE]);
+                rev.write(writer);
+            }
+        }
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        Some(match reader.take::<1>()?[0] {
+            expiring::LOCK => Expiring::Lock(KeyField::read(reader)?),
+            expiring::WAITER => Expiring::Waiter(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::SESSION => Expiring::Session(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::SHARER => Expiring::Sharer(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::CANDIDATE => Expiring::Candidate(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::RECORD => Expiring::Record(KeyField::read(reader)?),
+            expiring::INSTANCE => Expiring::Instance(KeyField::read(reader)?),
+            _ => return None,
+        })
+    }
+}
+
+/// The first fields of a key.
+pub(crate) trait KeyPrefix {
+    fn write_first(&self, writer: &mut Writer);
+}
+
+impl<P: for<'a> KeyField<'a>> KeyPrefix for P {
+    fn write_first(&self, writer: &mut Writer) {
+        self.write(writer);
+    }
+}
+
+impl<P: for<'a> KeyField<'a>, Q: for<'a> KeyField<'a>> KeyPrefix for (P, Q) {
+    fn write_first(&self, writer: &mut Writer) {
+        self.0.write(writer);
+        self.1.write(writer);
+    }
+}
+
+/// Returns the smallest key that is greater than every key with the prefix.
+fn after_prefix(prefix: &[u8]) -> Vec<u8> {
+    let mut end = prefix.to_vec();
+    while let Some(last) = end.last_mut() {
+        if *last < u8::MAX {
+            *last += 1;
+            return end;
+        }
+        end.pop();
+    }
+    unreachable!("a prefix has a tag, and no tag is 255")
+}
+
+/// The initial capacity of a key's buffer. Most keys fit: names are usually short, and a `ClientId` key is often 21
+/// bytes plus a UUID. Keys without text have at most 45 bytes.
+const KEY_BYTES_TYPICAL: usize = 64;
+
+pub(crate) struct Writer(Vec<u8>);
+
+impl Writer {
+    fn new(space: SpaceId, tag: u8) -> Self {
+        let mut bytes = Vec::with_capacity(KEY_BYTES_TYPICAL);
+        bytes.extend_from_slice(&space.0.to_be_bytes());
+        bytes.push(tag);
+        Self(bytes)
+    }
+
+    fn number(&mut self, number: u64) {
+        self.bytes(&number.to_be_bytes());
+    }
+
+    fn bytes(&mut self, bytes: &[u8]) {
+        self.0.extend_from_slice(bytes);
+    }
+}
+
+struct Reader<'a>(&'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let (taken, rest) = self.0.split_first_chunk::<N>()?;
+        self.0 = rest;
+        Some(*taken)
+    }
+
+    fn u64(&mut self) -> Option<u64> {
+        self.take().map(u64::from_be_bytes)
+    }
+
+    fn u32(&mut self) -> Option<u32> {
+        self.take().map(u32::from_be_bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    impl Key<'_> {
+        fn encode(&self, space: SpaceId) -> Vec<u8> {
+            encode(self, space)
+        }
+    }
+
+    /// A key as plain values: the rank of its tag, its numbers and its text. Encoded keys must sort like this tuple.
+    type Fields = (u8, Vec<u64>, String);
+
+    fn key((tag, numbers, text): &Fields) -> Key<'_> {
+        let (room, user) = (RoomId(numbers[0]), UserId(numbers[0]));
+        match tag {
+            0 => Key::System(at::System {}),
+            1 => Key::Version(at::Version {}),
+            2 => Key::User(at::User { user }),
+            3 => Key::UserName(at::UserName { name: text }),
+            4 => Key::Room(at::Room { room }),
+            5 => Key::RoomName(at::RoomName { name: text }),
+            6 => Key::RoomTail(at::RoomTail { room }),
+            7 => Key::Member(at::Member { room, user: text }),
+            8 => Key::UserRoom(at::UserRoom { user, room: text }),
+            9 => Key::Message(at::Message {
+                room,
+                seq: Seq(numbers[1]),
+            }),
+            10 => Key::ClientId(at::ClientId {
+                room,
+                sender: UserId(numbers[1]),
+                client_id: text,
+            }),
+            11 => Key::Feed(at::Feed {
+                room,
+                rev: Revision(numbers[1]),
+                index: numbers[2] as u32,
+            }),
+            12 => Key::MessageRevision(at::MessageRevision {
+                room,
+                seq: Seq(numbers[1]),
+                rev: Revision(numbers[2]),
+            }),
+            13 => Key::Dedup(at::Dedup {
+                caller: user,
+                key: text,
+            }),
+            14 => Key::DedupExpiry(at::DedupExpiry {
+                expires_ms: numbers[0],
+                caller: UserId(numbers[1]),
+                key: text,
+            }),
+            15 => Key::Expiry(at::Expiry {
+                at_ms: numbers[0],
+                what: Expiring::Lock(LockId(numbers[1])),
+            }),
+            16 => Key::Lock(at::Lock {
+                lock: LockId(numbers[0]),
+            }),
+            17 => Key::LockName(at::LockName { name: text }),
+            18 => Key::Waiter(at::Waiter {
+                lock: LockId(numbers[0]),
+                since: Revision(numbers[1]),
+            }),
+            19 => Key::HomeWaiter(at::HomeWaiter {
+                node: numbers[0],
+                lock: LockId(numbers[1]),
+                since: Revision(numbers[2]),
+            }),
+            20 => Key::Journal(at::Journal {
+                rev: Revision(numbers[0]),
+            }),
+            _ => Key::Place(at::Place { name: text }),
+        }
+    }
+
+    fn number() -> impl Strategy<Value = u64> {
+        prop_oneof![0..3u64, 250..260u64, Just(u64::MAX), any::<u64>()]
+    }
+
+    fn fields() -> impl Strategy<Value = Fields> {
+        let numbers = (
+            number(),
+            number(),
+            prop_oneof![0..3u64, Just(u64::from(u32::MAX)), Just(256)],
+        );
+        (0..=21u8, numbers, "[a-c张]{0,3}").prop_map(|(tag, (a, b, c), text)| {
+            let (count, has_text) = match tag {
+                0 | 1 => (0, false),
+                2 | 4 | 6 | 16 | 20 => (1, false),
+                3 | 5 | 17 | 21 => (0, true),
+                7 | 8 | 13 => (1, true),
+                9 | 15 | 18 => (2, false),
+                10 | 14 => (2, true),
+                _ => (3, false),
+            };
+            // Clear the fields that the key does not have, so that they do not affect the order.
+            let mut numbers = vec![a, b, c];
+            numbers[count..].fill(0);
+            (tag, numbers, if has_text { text } else { String::new() })
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn keys_round_trip(space in any::<u32>(), fields in fields()) {
+            let bytes = key(&fields).encode(SpaceId(space));
+            prop_assert_eq!(Key::decode(&bytes), Some((SpaceId(space), key(&fields))));
+        }
+
+        #[test]
+        fn bytes_sort_as_fields_do(a in fields(), b in fields(), spaces in (0..3u32, 0..3u32)) {
+            let bytes = key(&a).encode(SpaceId(spaces.0)).cmp(&key(&b).encode(SpaceId(spaces.1)));
+            prop_assert_eq!(bytes, (spaces.0, &a).cmp(&(spaces.1, &b)));
+        }
+
+        #[test]
+        fn damaged_bytes_do_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..40)) {
+            let _ = Key::decode(&bytes);
+        }
+    }
+
+    #[test]
+    fn a_group_holds_its_keys_and_no_others() {
+        let space = SpaceId::MAIN;
+        for id in [0, 1, 255, 256, u64::MAX] {
+            let range = KeyGroup::of::<at::Message>(RoomId(id)).range(space);
+            for seq in [0, 1, u64::MAX] {
+                assert!(
+                    range.contains(
+                        &Key::Message(at::Message {
+                            room: RoomId(id),
+                            seq: Seq(seq)
+                        })
+                        .encode(space)
+                    )
+                );
+                let revision = |room, seq| {
+                    let (room, rev) = (RoomId(room), Revision(u64::MAX));
+                    Key::MessageRevision(at::MessageRevision {
+                        room,
+                        seq: Seq(seq),
+                        rev,
+                    })
+                    .encode(space)
+                };
+                let of_room = KeyGroup::of::<at::MessageRevision>(RoomId(id)).range(space);
+                let of_message = KeyGroup::of::<at::MessageRevision>((RoomId(id), Seq(seq))).range(space);
+                assert!(of_room.contains(&revision(id, seq)) && of_message.contains(&revision(id, seq)));
+                assert!(!of_room.contains(&revision(id.wrapping_add(1), seq)));
+                assert!(!of_message.contains(&revision(id, seq.wrapping_add(1))));
+                for other in [id.wrapping_add(1), id.wrapping_sub(1)] {
+                    assert!(
+                        !range.contains(
+                            &Key::Message(at::Message {
+                                room: RoomId(other),
+                                seq: Seq(seq)
+                            })
+                            .encode(space)
+                        )
+                    );
+                }
+            }
+            assert!(
+                !range.contains(
+                    &Key::ClientId(at::ClientId {
+                        room: RoomId(id),
+                        sender: UserId(1),
+                        client_id: ""
+                    })
+                    .encode(space)
+                )
+            );
+        }
+        assert!(
+            KeyGroup::all::<at::UserName>()
+                .range(space)
+                .contains(&Key::UserName(at::UserName { name: "\u{10ffff}" }).encode(space))
+        );
+        assert!(
+            !KeyGroup::all::<at::UserName>()
+                .range(space)
+                .contains(&Key::UserName(at::UserName { name: "a" }).encode(SpaceId(2)))
+        );
+    }
+
+    /// The encoding must never change, so that later versions still find stored keys.
+    #[test]
+    fn golden() {
+        let hex = |key: Key<'_>| {
+            key.encode(SpaceId::MAIN)
+                .iter()
+                .map(|b| format!("{b:02x}"))
+                .collect::<String>()
+        };
+        let (room, user) = (RoomId(2), UserId(3));
+        assert_eq!(hex(Key::System(at::System {})), "0000000101");
+        assert_eq!(hex(Key::Timers(at::Timers {})), "0000000103");
+        let (lock, since) = (LockId(4), Revision(5));
+        for (what, bytes) in [
+            (Expiring::Lock(lock), "010000000000000004"),
+            (Expiring::Waiter(lock, since), "0200000000000000040000000000000005"),
+            (Expiring::Session(user, since), "0300000000000000030000000000000005"),
+        ] {
+            assert_eq!(
+                hex(Key::Expiry(at::Expiry { at_ms: 6, what })),
+                format!("00000001420000000000000006{bytes}")
+            );
+            let key = Key::Expiry(at::Expiry { at_ms: 6, what });
+            assert_eq!(Key::decode(&key.encode(SpaceId::MAIN)), Some((SpaceId::MAIN, key)));
+        }
+        assert_eq!(hex(Key::Lock(at::Lock { lock })), "00000001500000000000000004");
+        assert_eq!(hex(Key::LockName(at::LockName { name: "a" })), "000000015161");
+        assert_eq!(
+            hex(Key::Waiter(at::Waiter { lock, since })),
+            "000000015200000000000000040000000000000005"
+        );
+        assert_eq!(
+            hex(Key::HomeWaiter(at::HomeWaiter { node: 7, lock, since })),
+            "0000000153000000000000000700000000000000040000000000000005"
+        );
+        assert_eq!(
+            hex(Key::Journal(at::Journal { rev: Revision(5) })),
+            "00000001600000000000000005"
+        );
+        assert_eq!(hex(Key::JournalStart(at::JournalStart {})), "0000000104");
+        assert_eq!(hex(Key::Place(at::Place { name: "a" })), "000000016161");
+        assert_eq!(hex(Key::Version(at::Version {})), "0000000102");
+        assert_eq!(hex(Key::User(at::User { user })), "00000001100000000000000003");
+        assert_eq!(hex(Key::UserName(at::UserName { name: "a" })), "000000011161");
+        assert_eq!(hex(Key::Room(at::Room { room })), "00000001200000000000000002");
+        assert_eq!(hex(Key::RoomName(at::RoomName { name: "a" })), "000000012161");
+        assert_eq!(hex(Key::RoomTail(at::RoomTail { room })), "00000001220000000000000002");
+        assert_eq!(
+            hex(Key::Member(at::Member { room, user: "a" })),
+            "0000000123000000000000000261"
+        );
+        assert_eq!(
+            hex(Key::UserRoom(at::UserRoom { user, room: "a" })),
+            "0000000124000000000000000361"
+        );
+        assert_eq!(
+            hex(Key::Message(at::Message { room, seq: Seq(4) })),
+            "000000013000000000000000020000000000000004"
+        );
+        assert_eq!(
+            hex(Key::ClientId(at::ClientId {
+                room,
+                sender: user,
+                client_id: "a"
+            })),
+            "00000001310000000000000002000000000000000361"
+        );
+        assert_eq!(
+            hex(Key::Feed(at::Feed {
+                room,
+                rev: Revision(5),
+                index: 6
+            })),
+            "00000001320000000000000002000000000000000500000006"
+        );
+        assert_eq!(
+            hex(Key::MessageRevision(at::MessageRevision {
+                room,
+                seq: Seq(4),
+                rev: Revision(5)
+            })),
+            "0000000133000000000000000200000000000000040000000000000005"
+        );
+        assert_eq!(
+            hex(Key::Dedup(at::Dedup { caller: user, key: "a" })),
+            "0000000140000000000000000361"
+        );
+        assert_eq!(
+            hex(Key::DedupExpiry(at::DedupExpiry {
+                expires_ms: 7,
+                caller: user,
+                key: "a"
+            })),
+            "00000001410000000000000007000000000000000361"
+        );
+    }
+
+    #[test]
+    fn golden_of_sessions() {
+        let hex = |key: Key<'_>| {
+            let bytes = key.encode(SpaceId::MAIN);
+            bytes.iter().map(|b| format!("{b:02x}")).collect::<String>()
+        };
+        let user = UserId(3);
+        let token = TokenHash([0xab; 32]);
+        assert_eq!(
+            hex(Key::Session(at::Session { token })),
+            format!("0000000112{}", "ab".repeat(32))
+        );
+        let began = Revision(8);
+        assert_eq!(
+            hex(Key::UserSession(at::UserSession { user, began })),
+            "000000011300000000000000030000000000000008"
+        );
+        assert_eq!(
+            hex(Key::Expiry(at::Expiry {
+                at_ms: 9,
+                what: Expiring::Session(user, began)
+            })),
+            "000000014200000000000000090300000000000000030000000000000008"
+        );
+    }
+
+    /// Session tokens sort by their bytes, a user's sessions by their start, and the expiry queue by time.
+    #[test]
+    fn session_keys_sort_correctly_and_stay_in_their_group() {
+        let space = SpaceId::MAIN;
+        let sorted = |keys: &[Key<'_>]| {
+            let bytes: Vec<_> = keys.iter().map(|key| key.encode(space)).collect();
+            for (bytes, key) in bytes.iter().zip(keys) {
+                assert_eq!(Key::decode(bytes), Some((space, *key)));
+                // A key with a missing or extra byte is rejected.
+                assert_eq!(Key::decode(&bytes[..bytes.len() - 1]), None);
+                assert_eq!(Key::decode(&[bytes.as_slice(), &[0]].concat()), None);
+            }
+            assert!(bytes.is_sorted_by(|a, b| a < b), "{keys:?}");
+        };
+        sorted(&[
+            Key::Session(at::Session {
+                token: TokenHash([0; 32]),
+            }),
+            Key::Session(at::Session {
+                token: TokenHash([1; 32]),
+            }),
+            Key::Session(at::Session {
+                token: TokenHash([255; 32]),
+            }),
+        ]);
+        let of = |user, began| {
+            Key::UserSession(at::UserSession {
+                user: UserId(user),
+                began: Revision(began),
+            })
+        };
+        sorted(&[of(1, 1), of(1, 256), of(1, u64::MAX), of(2, 0)]);
+        let at = |at_ms, user| {
+            Key::Expiry(at::Expiry {
+                at_ms,
+                what: Expiring::Session(UserId(user), Revision(1)),
+            })
+        };
+        let lock = |at_ms| {
+            Key::Expiry(at::Expiry {
+                at_ms,
+                what: Expiring::Lock(LockId(9)),
+            })
+        };
+        sorted(&[at(1, 1), at(1, 2), lock(2), at(2, 1), at(u64::MAX, 0)]);
+        let group = KeyGroup::of::<at::UserSession>(UserId(1)).range(space);
+        assert!(group.contains(&of(1, 0).encode(space)) && group.contains(&of(1, u64::MAX).encode(space)));
+        assert!(!group.contains(&of(0, u64::MAX).encode(space)) && !group.contains(&of(2, 0).encode(space)));
+        assert!(
+            KeyGroup::all::<at::Expiry>()
+                .range(space)
+                .contains(&at(u64::MAX, u64::MAX).encode(space))
+        );
+    }
+}

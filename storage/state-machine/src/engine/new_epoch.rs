@@ -1,0 +1,170 @@
+//! Starts a new epoch: prepares a stored state for a new cluster, after a backup is restored or a single node's data is
+//! recovered. The same state and the same time always give the same bytes.
+//!
+//! - The new epoch is the time in seconds, so positions from the old epoch are refused.
+//! - Revisions, user ids and room ids continue from the time in microseconds. No store makes a million changes a
+//!   second, so two clusters restored from the same backup never give the same number to different things.
+//! - Sessions and password reset tokens are deleted, because they may have been revoked or used after the backup.
+//! - Devices are deleted with their sessions. So no notification is sent twice, and a test copy notifies nobody.
+//! - Locks are deleted, and requests that were waiting for one are recorded as refused.
+//! - Elections and services start empty; live programs return with their next heartbeat. Records keep the rest of their
+//!   ttl.
+//! - Idempotency keys are kept, so a write from before the backup is not applied twice.
+
+use crate::bus::consumers;
+use crate::bus::records::RecordTimerRow;
+use crate::engine::apply::dedup;
+use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::{ExpiryRow, JournalStartRow, LockRow, Row, StoredResult, SystemRow, TimersRow, WaiterRow};
+use crate::engine::version::JOURNAL;
+use crate::engine::view::{Change, Overlay, View, successor};
+use crate::ids::{Epoch, Revision, RoomId, SpaceId, UserId};
+
+/// Lock waiters and records with a ttl are processed in batches of this size, so that memory stays bounded.
+const BATCH_ROWS: usize = 1000;
+
+/// Produces the changes for a new epoch, batch by batch. After an interruption, a new instance can continue from the
+/// partly changed state.
+#[derive(Debug)]
+pub struct NewEpoch {
+    space: SpaceId,
+    begins_us: u64,
+    /// The key at which the next batch of records with a ttl begins. `None` until the old expiry queue is deleted.
+    records_from: Option<Vec<u8>>,
+    is_done: bool,
+}
+
+impl NewEpoch {
+    /// Prepares an epoch that begins at this time, in microseconds since 1970.
+    pub fn at(begins_us: u64) -> Self {
+        Self {
+            space: SpaceId::MAIN,
+            begins_us,
+            records_from: None,
+            is_done: false,
+        }
+    }
+
+    /// Returns the next batch of changes to write, or `None` when the new epoch has begun.
+    pub fn next(&mut self, view: &dyn View) -> Result<Option<Vec<Change>>, Fatal> {
+        if self.is_done {
+            return Ok(None);
+        }
+        let mut state = Overlay::new(view);
+        if !self.refuse_waiters(&mut state)? && !self.rebuild_expiry_queue(&mut state)? {
+            self.begin(&mut state)?;
+            self.is_done = true;
+        }
+        Ok(Some(state.into_changes()))
+    }
+
+    /// Removes a batch of lock waiters and records their requests as refused. Returns false if there were none left.
+    fn refuse_waiters(&self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
+        let space = self.space;
+        let range = KeyGroup::all::<at::Waiter>().range(space);
+        let waiters = state.scan(&range.start, &range.end, false, BATCH_ROWS)?;
+        let version = Reader { view: &*state, space }.version()?;
+        for (place, value) in &waiters {
+            let at::Waiter { lock, since } = RowKey::decode(place)?;
+            let waiter = WaiterRow::from_bytes(value)?;
+            if let Some(key) = &waiter.key {
+                let row: LockRow = Reader { view: &*state, space }.require(at::Lock { lock })?;
+                let waiting = StoredResult::LockWaiting { lock, since };
+                let refused = StoredResult::refused(Refusal::LockHeld { lock: row.name }, version);
+                dedup::finalize_result(state, space, waiter.caller, key, &waiting, refused)?;
+            }
+            state.delete(place.clone());
+        }
+        Ok(!waiters.is_empty())
+    }
+
+    /// Rebuilds the expiry queue with only the records, one batch per call. Returns false when the queue is complete.
+    fn rebuild_expiry_queue(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
+        let space = self.space;
+        let range = KeyGroup::all::<at::RecordTimer>().range(space);
+        if self.records_from.is_none() {
+            let old = KeyGroup::all::<at::Expiry>().range(space);
+            state.delete_range(old.start, old.end);
+        }
+        let from = self.records_from.get_or_insert(range.start);
+        let timers = state.scan(from, &range.end, false, BATCH_ROWS)?;
+        for (place, value) in &timers {
+            let what = Expiring::Record(at::RecordTimer::decode(place)?.rev);
+            let at_ms = RecordTimerRow::from_bytes(value)?.expires_ms;
+            state.put(at::Expiry { at_ms, what }.encode(space), ExpiryRow {}.to_bytes());
+            *from = successor(place);
+        }
+        Ok(!timers.is_empty())
+    }
+
+    fn begin(&self, state: &mut Overlay<&dyn View>) -> Result<(), Fatal> {
+        let space = self.space;
+        let read = Reader { view: &*state, space };
+        let (old, version) = (read.system()?, read.version()?);
+        let gone = [
+            KeyGroup::all::<at::Session>(),
+            KeyGroup::all::<at::UserSession>(),
+            KeyGroup::all::<at::PasswordToken>(),
+            KeyGroup::all::<at::Devices>(),
+            KeyGroup::all::<at::Eager>(),
+            KeyGroup::all::<at::Notifier>(),
+            KeyGroup::all::<at::Lock>(),
+            KeyGroup::all::<at::LockName>(),
+            KeyGroup::all::<at::HomeWaiter>(),
+            KeyGroup::all::<at::Sharer>(),
+            KeyGroup::all::<at::SharerSince>(),
+            KeyGroup::all::<at::Elections>(),
+            KeyGroup::all::<at::Election>(),
+            KeyGroup::all::<at::Candidate>(),
+            KeyGroup::all::<at::Services>(),
+            KeyGroup::all::<at::Service>(),
+            KeyGroup::all::<at::Instance>(),
+            KeyGroup::all::<at::InstanceTimer>(),
+            // These are read by position, and positions from the old epoch are refused.
+            KeyGroup::all::<at::Journal>(),
+            KeyGroup::all::<at::KindBlock>(),
+            KeyGroup::all::<at::Audit>(),
+            KeyGroup::all::<at::Own>(),
+            KeyGroup::all::<at::Named>(),
+        ];
+        for group in gone {
+            let range = group.range(space);
+            state.delete_range(range.start, range.end);
+        }
+        let queue = KeyGroup::all::<at::Expiry>().range(space);
+        match state.scan(&queue.start, &queue.end, false, 1)?.pop() {
+            Some((first, _)) => {
+                let timers = TimersRow {
+                    next_ms: Some(at::Expiry::decode(&first)?.at_ms),
+                    ..TimersRow::default()
+                };
+                state.put(at::Timers {}.encode(space), timers.to_bytes());
+            }
+            None => state.delete(at::Timers {}.encode(space)),
+        }
+        // Nodes that write an audit log will register again.
+        state.delete(at::Auditors {}.encode(space));
+        consumers::begin_new_epoch(state, space)?;
+
+        // Never decrease the epoch, the revision or the ids, even if the clock is wrong.
+        let seconds = u32::try_from(self.begins_us / 1_000_000).unwrap_or(u32::MAX);
+        let from = |old: u64| self.begins_us.max(old.saturating_add(1));
+        let revision = Revision(from(old.revision.0));
+        let system = SystemRow {
+            epoch: Epoch(seconds.max(old.epoch.0.saturating_add(1))),
+            revision,
+            next_user: UserId(from(old.next_user.0)),
+            next_room: RoomId(from(old.next_room.0)),
+            ..old
+        };
+        state.put(at::System {}.encode(space), system.to_bytes());
+        if version >= JOURNAL {
+            let start = JournalStartRow { after: revision };
+            state.put(at::JournalStart {}.encode(space), start.to_bytes());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,185 @@
+//! Read-only queries, over the same view as apply. A query names the caller, so that access is checked in the same
+//! snapshot that answers it. A paged query costs no more than its page and a search: neither grows with the size of the
+//! room or the number of users.
+//!
+//! Each query is a type that implements [`TypedQuery`], in the file of its topic.
+
+mod list;
+
+pub use self::list::ListPage;
+pub(crate) use self::list::{check_limit, is_long, list};
+use crate::engine::command::Caller;
+use crate::engine::keys::at;
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
+use crate::engine::rows::SystemRow;
+use crate::engine::view::View;
+use crate::ids::{Epoch, Revision, SpaceId};
+use crate::names;
+
+/// A typed query. No method has a default, so that the author of a query must decide each of them.
+pub trait TypedQuery: Send {
+    type Answer: Send;
+
+    /// Returns whether the query may read hundreds of rows, or search among all messages of a room.
+    fn may_take_long(&self) -> bool;
+
+    /// Validates the query without reading the state.
+    fn check(&self) -> Result<(), Rejection>;
+
+    /// Answers the query. Refusals must follow the order of the API contract: 404 before 403.
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Self::Answer, Stop>;
+}
+
+/// A query together with its caller.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Query<Q> {
+    pub space: SpaceId,
+    pub caller: Caller,
+    pub question: Q,
+}
+
+/// An answer and the state that it reflects, read from one view.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QueryResult<A> {
+    pub epoch: Epoch,
+    pub revision: Revision,
+    pub answer: Result<A, Rejection>,
+    /// Whether the answer shows a room that the caller is not in and may read only as an admin.
+    pub as_admin: bool,
+}
+
+/// The state from which a query is answered, and the authenticated caller.
+pub struct QueryContext<'a> {
+    pub(crate) read: Reader<'a, dyn View + 'a>,
+    pub(crate) system: SystemRow,
+    pub(crate) who: AuthenticatedCaller,
+}
+
+/// Answers from one view. A refusal is in the answer; an error means that the state is damaged or
+/// cannot be read.
+pub fn query<Q: TypedQuery>(view: &dyn View, query: &mut Query<Q>) -> Result<QueryResult<Q::Answer>, Fatal> {
+    let read = Reader {
+        view,
+        space: query.space,
+    };
+    let system = read.system()?;
+    let (epoch, revision) = (system.epoch, system.revision);
+    let (answer, as_admin) = match check(query) {
+        Ok(()) => match split_fatal(answer(read, system, query))? {
+            Ok((answer, as_admin)) => (Ok(answer), as_admin),
+            Err(refusal) => (Err(refusal.into()), false),
+        },
+        Err(malformed) => (Err(malformed), false),
+    };
+    Ok(QueryResult {
+        epoch,
+        revision,
+        answer,
+        as_admin,
+    })
+}
+
+/// Authenticates the caller and then runs the query, because the API contract puts 401 before the query's own refusals.
+fn answer<Q: TypedQuery>(
+    read: Reader<'_, dyn View + '_>,
+    system: SystemRow,
+    query: &mut Query<Q>,
+) -> Result<(Q::Answer, bool), Stop> {
+    let who = read.authenticate(&query.caller, system.elapsed_ms)?;
+    let state = QueryContext { read, system, who };
+    let answer = query.question.answer(&state)?;
+    Ok((answer, state.who.used_admin_access.get()))
+}
+
+fn check<Q: TypedQuery>(query: &Query<Q>) -> Result<(), Rejection> {
+    if query.space != SpaceId::MAIN {
+        let detail = format!("there is no space {}", query.space);
+        return Err(Rejection::new(Code::BadRequest, detail));
+    }
+    match &query.caller {
+        Caller::User(name) => names::check("caller", name)?,
+        Caller::Root | Caller::Session(_) => {}
+    }
+    query.question.check()
+}
+
+/// A type-erased query. It is passed to the code that holds the state, and carries the answer back.
+pub trait AnyQuery: Send {
+    fn may_take_long(&self) -> bool;
+
+    fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal>;
+}
+
+/// The [`AnyQuery`] for one type of query, with a slot for its answer.
+pub struct PendingQuery<Q: TypedQuery> {
+    query: Query<Q>,
+    answered: Option<QueryResult<Q::Answer>>,
+}
+
+impl<Q: TypedQuery> PendingQuery<Q> {
+    pub fn new(query: Query<Q>) -> Self {
+        Self { query, answered: None }
+    }
+
+    /// Returns the answer, or `None` if the query was never run.
+    pub fn into_answered(self) -> Option<QueryResult<Q::Answer>> {
+        self.answered
+    }
+}
+
+impl<Q: TypedQuery> AnyQuery for PendingQuery<Q> {
+    fn may_take_long(&self) -> bool {
+        self.query.question.may_take_long()
+    }
+
+    fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
+        self.answered = Some(query(view, &mut self.query)?);
+        Ok(())
+    }
+}
+
+/// Reads only the epoch and the revision, which come with every answer. They make up the `X-Quorate-Position` header.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetPosition;
+
+impl TypedQuery for GetPosition {
+    type Answer = ();
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, _state: &QueryContext<'_>) -> Result<(), Stop> {
+        Ok(())
+    }
+}
+
+/// The progress of the state. Readers wait for its revision, and a new leader continues from its clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StateProgress {
+    pub epoch: Epoch,
+    pub revision: Revision,
+    /// The replicated clock when something was last written.
+    pub elapsed_ms: u64,
+    /// The cluster version (see [`crate::engine::version`]).
+    pub version: u32,
+    /// The time on the replicated clock at which the next tick is due. Nothing expires earlier.
+    pub next_expiry_ms: Option<u64>,
+}
+
+pub fn progress<V: View + ?Sized>(state: &V, space: SpaceId) -> Result<StateProgress, Fatal> {
+    let read = Reader { view: state, space };
+    let system = read.system()?;
+    Ok(StateProgress {
+        epoch: system.epoch,
+        revision: system.revision,
+        elapsed_ms: system.elapsed_ms,
+        version: read.version()?,
+        next_expiry_ms: read.row(at::Timers {})?.and_then(|timers| timers.next_ms),
+    })
+}

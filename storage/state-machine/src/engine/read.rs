@@ -1,0 +1,308 @@
+//! Typed reads of rows, used by both apply and query.
+
+use std::cell::Cell;
+
+use crate::engine::command::Caller;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{
+    LockRow, MemberRow, MessageRow, RoomNameRow, RoomRow, RoomTailRow, Row, SessionRow, SystemRow, UserRow, VersionRow,
+    WaiterRow,
+};
+use crate::engine::version::VERSION_FIRST;
+use crate::engine::view::View;
+use crate::entity::{Message, Role, RoomKind, UserRole};
+use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::moderation::bans;
+use crate::names;
+
+/// Reads the rows of one space.
+pub(crate) struct Reader<'a, V: View + ?Sized> {
+    pub(crate) view: &'a V,
+    pub(crate) space: SpaceId,
+}
+
+/// The authenticated caller: an existing user, or root.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct AuthenticatedCaller {
+    pub(crate) id: UserId,
+    pub(crate) name: String,
+    /// The session of the request, if the caller used a session token.
+    pub(crate) session: Option<(TokenHash, Revision)>,
+    pub(crate) role: UserRole,
+    /// The time of the request, on the replicated clock.
+    pub(crate) now_ms: u64,
+    /// Set if the caller got access to a room only by being an admin. The audit records this.
+    pub(crate) used_admin_access: Cell<bool>,
+}
+
+/// A user, found by a current or former name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ResolvedUser {
+    pub(crate) id: UserId,
+    /// The user's current name, under which rooms list their members.
+    pub(crate) name: String,
+    pub(crate) role: UserRole,
+}
+
+impl AuthenticatedCaller {
+    /// Creates a caller without a session.
+    pub(crate) fn new(id: UserId, name: String) -> Self {
+        Self {
+            id,
+            name,
+            session: None,
+            role: UserRole::User,
+            now_ms: 0,
+            used_admin_access: Cell::new(false),
+        }
+    }
+
+    /// Returns whether the caller is root: the administrator, or a node. Admins may not send the commands that only
+    /// nodes propose.
+    pub(crate) fn is_root(&self) -> bool {
+        self.id == UserId::ROOT
+    }
+
+    /// Returns whether the caller is root or an admin.
+    pub(crate) fn is_admin(&self) -> bool {
+        self.is_root() || self.role == UserRole::Admin
+    }
+
+    /// Returns whether the caller is root, an admin or a service.
+    pub(crate) fn may_use_bus(&self) -> bool {
+        self.is_admin() || self.role == UserRole::Service
+    }
+
+    pub(crate) fn check_bus(&self) -> Result<(), Stop> {
+        match self.may_use_bus() {
+            true => Ok(()),
+            false => Err(Refusal::BusForbidden.into()),
+        }
+    }
+}
+
+impl<V: View + ?Sized> Reader<'_, V> {
+    pub(crate) fn row<'k, K: RowKey<'k>>(&self, key: K) -> Result<Option<K::Row>, Fatal> {
+        let mut row = None;
+        self.view.look(&key.encode(self.space), &mut |value| {
+            row = Some(K::Row::from_bytes(value)?);
+            Ok(())
+        })?;
+        Ok(row)
+    }
+
+    /// Reads a row that must exist because another row refers to it. A missing row means that the state is corrupt.
+    pub(crate) fn require<'k, K: RowKey<'k>>(&self, key: K) -> Result<K::Row, Fatal> {
+        self.row(key)?
+            .ok_or_else(|| Fatal::Corrupt(format!("{key:?} is missing")))
+    }
+
+    pub(crate) fn system(&self) -> Result<SystemRow, Fatal> {
+        Ok(self.row(at::System {})?.unwrap_or_default())
+    }
+
+    /// Returns the cluster version (see [`crate::engine::version`]).
+    pub(crate) fn version(&self) -> Result<u32, Fatal> {
+        let row: Option<VersionRow> = self.row(at::Version {})?;
+        Ok(row.map_or(VERSION_FIRST, |row| row.version))
+    }
+
+    /// Finds a user by their current name or a former one.
+    pub(crate) fn user_named(&self, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
+        let Some(row) = self.row(at::UserName { name })? else {
+            return Ok(None);
+        };
+        let id = row.user;
+        if row.former.0 {
+            let UserRow { name, role, .. } = self.user(id)?;
+            return Ok(Some(ResolvedUser { id, name, role: role.0 }));
+        }
+        let (name, role) = (name.to_owned(), row.role.0);
+        Ok(Some(ResolvedUser { id, name, role }))
+    }
+
+    pub(crate) fn user(&self, user: UserId) -> Result<UserRow, Fatal> {
+        self.require(at::User { user })
+    }
+
+    pub(crate) fn room_named(&self, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
+        self.row(at::RoomName { name })
+    }
+
+    pub(crate) fn room(&self, room: RoomId) -> Result<RoomRow, Fatal> {
+        self.require(at::Room { room })
+    }
+
+    pub(crate) fn tail(&self, room: RoomId) -> Result<RoomTailRow, Fatal> {
+        self.require(at::RoomTail { room })
+    }
+
+    /// Returns the user's membership. Ignores a row left behind by an earlier user with the same name.
+    pub(crate) fn member(&self, room: RoomId, user: UserId, name: &str) -> Result<Option<MemberRow>, Fatal> {
+        let row: Option<MemberRow> = self.row(at::Member { room, user: name })?;
+        Ok(row.filter(|row| row.user == user))
+    }
+
+    /// Authenticates the caller at a time of the replicated clock. An unknown user is refused as unauthenticated.
+    pub(crate) fn authenticate(&self, caller: &Caller, now_ms: u64) -> Result<AuthenticatedCaller, Stop> {
+        match caller {
+            Caller::Root => Ok(AuthenticatedCaller {
+                now_ms,
+                ..AuthenticatedCaller::new(UserId::ROOT, names::ROOT.to_owned())
+            }),
+            Caller::Session(token) => self.authenticate_session(*token, now_ms),
+            Caller::User(name) => match self.user_named(name)? {
+                Some(ResolvedUser { id, name, role }) => Ok(AuthenticatedCaller {
+                    role,
+                    now_ms,
+                    ..AuthenticatedCaller::new(id, name)
+                }),
+                None => Err(Refusal::UnknownCaller { user: name.clone() }.into()),
+            },
+        }
+    }
+
+    /// Authenticates a caller by session token.
+    fn authenticate_session(&self, token: TokenHash, now_ms: u64) -> Result<AuthenticatedCaller, Stop> {
+        let row: Option<SessionRow> = self.row(at::Session { token })?;
+        let Some(session) = row.filter(|session| session.expires_ms > now_ms) else {
+            return Err(Refusal::NoSession.into());
+        };
+        // The user exists, because deleting a user ends their sessions.
+        let user = self.user(session.user)?;
+        Ok(AuthenticatedCaller {
+            id: session.user,
+            name: user.name,
+            session: Some((token, session.began)),
+            role: user.role.0,
+            now_ms,
+            used_admin_access: Cell::new(false),
+        })
+    }
+
+    /// Returns the message that a request names, or refuses with 404.
+    pub(crate) fn require_message(&self, room: &RoomNameRow, name: &str, seq: Seq) -> Result<MessageRow, Stop> {
+        let row = self.row(at::Message { room: room.room, seq })?;
+        let room = || name.to_owned();
+        Ok(row.ok_or_else(|| Refusal::NoMessage { room: room(), seq })?)
+    }
+
+    /// Returns the current form of the message that had this seq at `rev`, or `None` if it is gone. A room that was
+    /// created later under the same name does not match.
+    pub(crate) fn message_named(&self, room_name: &str, seq: Seq, rev: Revision) -> Result<Option<Message>, Fatal> {
+        let found = self.room_named(room_name)?.filter(|room| room.created_rev <= rev);
+        let Some(found) = found else {
+            return Ok(None);
+        };
+        let row: Option<MessageRow> = self.row(at::Message { room: found.room, seq })?;
+        Ok(row.map(|row| row.entity(room_name.to_owned(), seq)))
+    }
+
+    /// Returns up to `limit` waiters of the lock, oldest first.
+    pub(crate) fn waiters(
+        &self,
+        lock: LockId,
+        row: &LockRow,
+        limit: usize,
+    ) -> Result<Vec<(Revision, WaiterRow)>, Fatal> {
+        if row.waiters == 0 {
+            return Ok(Vec::new());
+        }
+        let from = at::Waiter {
+            lock,
+            since: row.served,
+        }
+        .encode(self.space);
+        let to = KeyGroup::of::<at::Waiter>(lock).range(self.space).end;
+        let queue = self.view.scan(&from, &to, false, limit)?;
+        let decoded = queue
+            .iter()
+            .map(|(key, value)| Ok((at::Waiter::decode(key)?.since, WaiterRow::from_bytes(value)?)));
+        decoded.collect()
+    }
+
+    /// Returns the user that a request names, or refuses with 404.
+    pub(crate) fn require_user(&self, name: &str) -> Result<ResolvedUser, Stop> {
+        Ok(self
+            .user_named(name)?
+            .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
+    }
+
+    /// Returns the room that a request names, or refuses with 404.
+    pub(crate) fn require_room(&self, name: &str) -> Result<RoomNameRow, Stop> {
+        Ok(self
+            .room_named(name)?
+            .ok_or_else(|| Refusal::NoRoom { room: name.to_owned() })?)
+    }
+
+    /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
+    /// every check.
+    pub(crate) fn role(&self, who: &AuthenticatedCaller, room: RoomId) -> Result<Option<Role>, Fatal> {
+        if who.is_admin() {
+            return Ok(Some(Role::Owner));
+        }
+        Ok(self.member(room, who.id, &who.name)?.map(|member| member.role))
+    }
+
+    /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
+    /// public.
+    pub(crate) fn check_room_access(
+        &self,
+        who: &AuthenticatedCaller,
+        name: &str,
+        room: &RoomNameRow,
+    ) -> Result<(), Stop> {
+        bans::check(self, who, name, room)?;
+        if room.kind == RoomKind::Public {
+            return Ok(());
+        }
+        if who.is_admin() {
+            let is_in = !who.is_root() && self.member(room.room, who.id, &who.name)?.is_some();
+            who.used_admin_access.set(who.used_admin_access.get() || !is_in);
+            return Ok(());
+        }
+        if self.role(who, room.room)?.is_some() {
+            return Ok(());
+        }
+        Err(Refusal::NotAMember { room: name.to_owned() }.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::codec::Since;
+    use crate::engine::memory::Memory;
+    use crate::engine::view::Change;
+    use crate::ids::{Revision, Seq};
+
+    /// A new user who takes a deleted user's name does not inherit a leftover membership row.
+    #[test]
+    fn a_membership_belongs_to_an_id() {
+        let (room, space) = (RoomId(1), SpaceId::MAIN);
+        let row = MemberRow {
+            user: UserId(1),
+            role: Role::Owner,
+            joined_at_ms: 0,
+            joined_seq: Seq(0),
+            rev: Revision(1),
+            muted: Since(false),
+            joined_rev: Since(Revision(0)),
+            read: Since(Seq(0)),
+            read_count: Since(0),
+            delivered: Since(Seq(0)),
+            receipt_rev: Since(Revision(0)),
+        };
+        let mut memory = Memory::new();
+        let key = at::Member { room, user: "a" }.encode(space);
+        memory.write(vec![Change::Put {
+            key,
+            value: row.to_bytes(),
+        }]);
+        let read = Reader { view: &memory, space };
+        assert_eq!(read.member(room, UserId(1), "a").unwrap(), Some(row));
+        assert_eq!(read.member(room, UserId(2), "a").unwrap(), None);
+    }
+}

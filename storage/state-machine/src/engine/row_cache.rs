@@ -1,0 +1,73 @@
+//! A cache for the rows that apply reads repeatedly: callers, rooms, room tails, memberships and the clock. It is kept
+//! across writes of the state, because the next entries mostly read the same rows.
+
+#[expect(
+    clippy::disallowed_types,
+    reason = "only used for lookups, so its order affects nothing"
+)]
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+
+use crate::engine::view::Change;
+#[cfg(doc)]
+use crate::engine::view::Overlay;
+
+/// Enough for a few hundred rooms and their senders; at most 5 MiB with keys. A full cache is cleared, and the rows
+/// that are still in use return with the next entry.
+const ROWS_MAX: usize = 4096;
+/// Larger values are not cached, because the rows that apply reads repeatedly are small.
+const VALUE_BYTES_MAX: usize = 1024;
+
+/// Cached values of some keys of the state; `None` means that the row does not exist. Code that writes the state must
+/// update the cache (see [`Overlay::into_changes_and_cache`]) or discard it.
+#[derive(Debug, Clone, Default)]
+pub struct RowCache {
+    /// A hash map for speed, because most reads of apply are served here. Never iterate over it: the order differs
+    /// between nodes.
+    #[expect(
+        clippy::disallowed_types,
+        reason = "only used for lookups, so its order affects nothing"
+    )]
+    rows: HashMap<Vec<u8>, Option<Vec<u8>>, RandomState>,
+}
+
+impl RowCache {
+    pub(crate) fn get(&self, key: &[u8]) -> Option<&Option<Vec<u8>>> {
+        self.rows.get(key)
+    }
+
+    pub(crate) fn insert(&mut self, key: &[u8], value: &Option<Vec<u8>>) {
+        if value.as_ref().is_some_and(|value| value.len() > VALUE_BYTES_MAX) {
+            return;
+        }
+        if self.rows.len() >= ROWS_MAX {
+            self.rows.clear();
+        }
+        self.rows.insert(key.to_vec(), value.clone());
+    }
+
+    /// Updates the cache with changes to the state. New rows are not cached until they are read, because most are
+    /// messages.
+    pub(crate) fn apply_changes(&mut self, changes: &[Change]) {
+        for change in changes {
+            match change {
+                Change::Put { key, value } if value.len() > VALUE_BYTES_MAX => {
+                    self.rows.remove(key);
+                }
+                Change::Put { key, value } => {
+                    if let Some(row) = self.rows.get_mut(key) {
+                        *row = Some(value.clone());
+                    }
+                }
+                Change::Delete { key } => {
+                    if let Some(row) = self.rows.get_mut(key) {
+                        *row = None;
+                    }
+                }
+                // Range deletions are rare, for example when a room is deleted or the journal is trimmed.
+                Change::DeleteRange { .. } => self.rows.clear(),
+            }
+        }
+    }
+}

@@ -1,0 +1,580 @@
+//! The stored values, each prefixed with its kind and form (see [`crate::engine::codec`]). Rows hold ids where entities hold
+//! names. Add a new field as a [`Since`]. Any other change to a row fails the golden tests in `rows/tests.rs`.
+//!
+//! An older build reads [`SystemRow`], [`VersionRow`] and [`TimersRow`] before it knows that it is too old for the
+//! state. These rows never get new fields, so that the build can still report the problem.
+
+mod borrowed;
+
+use bincode::{Decode, Encode};
+
+pub(crate) use self::borrowed::MessageRowRef;
+use crate::bus::consumers::Requeued;
+use crate::bus::locks::{Break, Sharers};
+use crate::bus::ttl::Ttl;
+use crate::chat::files::FileId;
+use crate::engine::codec::{self, DecodeError, Kind, Since};
+use crate::engine::command::WaiterNode;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::Rejection;
+use crate::engine::version::REFUSALS_BY_KIND;
+use crate::entity::{Join, Member, Message, Retention, Role, Room, RoomKind, User, UserRole};
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::ids::{Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, TokenHash, UserId, WaiterId};
+
+/// A stored value.
+pub(crate) trait Row: Encode + Decode<()> {
+    const KIND: Kind;
+
+    fn to_bytes(&self) -> Vec<u8> {
+        codec::encode_formed(Self::KIND, self)
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
+        codec::decode_formed(Self::KIND, bytes)
+    }
+}
+
+/// The row that every change writes: the revision, and other counters that would otherwise need their own rows.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct SystemRow {
+    pub(crate) epoch: Epoch,
+    pub(crate) revision: Revision,
+    /// The replicated clock when something was last written; it never goes back.
+    pub(crate) elapsed_ms: u64,
+    pub(crate) next_user: UserId,
+    pub(crate) next_room: RoomId,
+    /// The number of idempotency records.
+    pub(crate) dedup_records: u64,
+    /// No idempotency record expires before this time; `None` if there are none. It shows without a scan that there is
+    /// nothing to sweep, and lets the sweep skip deleted rows.
+    pub(crate) dedup_oldest_ms: Option<u64>,
+}
+
+impl Default for SystemRow {
+    /// Returns the row of an empty store.
+    fn default() -> Self {
+        Self {
+            epoch: Epoch::FIRST,
+            revision: Revision(0),
+            elapsed_ms: 0,
+            next_user: UserId(1),
+            next_room: RoomId(1),
+            dedup_records: 0,
+            dedup_oldest_ms: None,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UserRow {
+    pub(crate) name: String,
+    pub(crate) display_name: String,
+    pub(crate) email: Option<String>,
+    pub(crate) password_hash: Option<String>,
+    pub(crate) attributes: Option<String>,
+    pub(crate) created_at_ms: u64,
+    pub(crate) rev: Revision,
+    pub(crate) role: Since<4, UserRole>,
+    pub(crate) avatar: Since<4, Option<String>>,
+}
+
+impl UserRow {
+    pub(crate) fn entity(self, id: UserId) -> User {
+        User {
+            user: self.name,
+            id,
+            display_name: self.display_name,
+            email: self.email,
+            attributes: self.attributes,
+            created_at_ms: self.created_at_ms,
+            rev: self.rev,
+            role: self.role,
+            avatar: self.avatar,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UserNameRow {
+    pub(crate) user: UserId,
+    /// A copy of the role in `UserRow`, because every command looks up its caller by name.
+    pub(crate) role: Since<4, UserRole>,
+    /// True if this is a former name. `UserRow` has the current one.
+    pub(crate) former: Since<4, bool>,
+}
+
+/// An entry in the index of a user's former names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FormerNameRow {}
+
+/// An entry in the index of admins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct AdminRow {}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RoomRow {
+    pub(crate) name: String,
+    pub(crate) kind: RoomKind,
+    pub(crate) title: Option<String>,
+    pub(crate) attributes: Option<String>,
+    pub(crate) created_at_ms: u64,
+    pub(crate) created_by: UserId,
+    pub(crate) created_by_name: String,
+    /// Who may become a member. `None` means the default for the room's kind.
+    pub(crate) join: Since<4, Option<Join>>,
+    /// The retention limits. `None` keeps all messages.
+    pub(crate) retention: Since<4, Option<Retention>>,
+}
+
+impl RoomRow {
+    pub(crate) fn entity(self, id: RoomId, tail: &RoomTailRow) -> Room {
+        Room {
+            room: self.name,
+            id,
+            kind: self.kind,
+            title: self.title,
+            attributes: self.attributes,
+            created_at_ms: self.created_at_ms,
+            created_by: self.created_by_name,
+            first_seq: if tail.is_empty() { Seq(0) } else { tail.first_seq },
+            last_seq: tail.last_seq,
+            member_count: tail.members,
+            rev: tail.rev,
+            join: self.join,
+            retention: self.retention,
+        }
+    }
+}
+
+/// Records the deletion of a room with too many members to give each of them a private event.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DeletedRoomRow {
+    pub(crate) name: String,
+    /// The revision that deleted the room.
+    pub(crate) rev: Revision,
+}
+
+/// The facts about a room that a send needs, so that it reads neither title nor attributes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RoomNameRow {
+    pub(crate) room: RoomId,
+    pub(crate) kind: RoomKind,
+    pub(crate) created_rev: Revision,
+    /// True if the room has ever had a ban. Otherwise the ban lookup is skipped.
+    pub(crate) has_bans: Since<4, bool>,
+    /// A copy of the field in `RoomRow`.
+    pub(crate) join: Since<4, Option<Join>>,
+}
+
+impl RoomNameRow {
+    /// Returns whether anybody may join.
+    pub(crate) fn is_open(&self) -> bool {
+        match self.join.0 {
+            Some(join) => join == Join::Open,
+            None => self.kind == RoomKind::Public,
+        }
+    }
+}
+
+/// The number of recent senders whose read receipts are kept in the room's tail.
+pub(crate) const RECENT_SENDERS_MAX: usize = 8;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RoomTailRow {
+    /// The seq of the oldest retained message. It is 1 until retention removes a message.
+    pub(crate) first_seq: Seq,
+    pub(crate) last_seq: Seq,
+    /// The largest sent_at of all messages so far.
+    pub(crate) sent_at_max_ms: u64,
+    pub(crate) members: u64,
+    /// How many of the members are owners, so that the last one is known without a scan.
+    pub(crate) owners: u64,
+    /// The revision of the last change to any visible field of the room, including last_seq and member_count.
+    pub(crate) rev: Revision,
+    /// The revision of the last change that feeds report, other than a new message: a room event or a receipt.
+    pub(crate) feed_rev: Since<4, Revision>,
+    /// The running total of messages that count as unread until a member reads them.
+    pub(crate) count: Since<4, u64>,
+    /// The last seq before unread counts began. `None` if nothing has been sent since they began.
+    pub(crate) uncounted_through: Since<4, Option<Seq>>,
+    /// The running `count` of the last message that retention removed.
+    pub(crate) removed_count: Since<4, u64>,
+    /// The latest senders of messages that count as unread, newest first. Each has read up to their own message. That
+    /// receipt moves to the member's row when the sender drops out of this list, so a conversation among a few users
+    /// writes no member rows.
+    pub(crate) recent_senders: Since<4, [Option<RecentSender>; RECENT_SENDERS_MAX]>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RecentSender {
+    pub(crate) user: UserId,
+    /// The user's last message that counts as unread.
+    pub(crate) seq: Seq,
+    pub(crate) count: u64,
+}
+
+impl RoomTailRow {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.last_seq < self.first_seq
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MemberRow {
+    pub(crate) user: UserId,
+    pub(crate) role: Role,
+    pub(crate) joined_at_ms: u64,
+    pub(crate) joined_seq: Seq,
+    pub(crate) rev: Revision,
+    /// Whether the member has turned off notifications from the room.
+    pub(crate) muted: Since<4, bool>,
+    /// The revision at which the member joined, or 0 if that was before cluster version 4.
+    pub(crate) joined_rev: Since<4, Revision>,
+    /// The last seq that the member has read. `read_count` is the room's running count at that message: see
+    /// [`crate::chat::receipts::ReadState`].
+    pub(crate) read: Since<4, Seq>,
+    pub(crate) read_count: Since<4, u64>,
+    /// The last seq that was delivered to the member's devices.
+    pub(crate) delivered: Since<4, Seq>,
+    /// The revision of the member's last explicit receipt.
+    pub(crate) receipt_rev: Since<4, Revision>,
+}
+
+impl MemberRow {
+    pub(crate) fn entity(&self, user: String) -> Member {
+        Member {
+            user,
+            role: self.role,
+            joined_at_ms: self.joined_at_ms,
+            joined_seq: self.joined_seq,
+            rev: self.rev,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UserRoomRow {
+    pub(crate) room: RoomId,
+}
+
+/// A message. Its current content is stored only here. A later version is planned to add a salted digest of the content
+/// and the hash of the previous row.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MessageRow {
+    pub(crate) head: MessageHead,
+    /// The revision of the last change to this message.
+    pub(crate) rev: Revision,
+    pub(crate) sent_at_ms: u64,
+    pub(crate) sender: UserId,
+    /// The sender's name at the time of sending. It is kept when the user is deleted.
+    pub(crate) sender_name: String,
+    pub(crate) kind: String,
+    pub(crate) client_id: Option<String>,
+    pub(crate) reply_to: Option<Seq>,
+    pub(crate) attributes: Option<String>,
+    pub(crate) text: Option<String>,
+    pub(crate) edited_at_ms: Option<u64>,
+    pub(crate) redacted_at_ms: Option<u64>,
+    /// The root message of the thread, if this is a reply in a thread.
+    pub(crate) thread: Since<4, Option<Seq>>,
+    /// The mentioned users: see [`crate::Mentions::of_text`].
+    pub(crate) mentions: Since<4, Option<String>>,
+    /// The running total of the room's messages that count as unread, up to and including this one.
+    pub(crate) count: Since<4, u64>,
+    /// The attached files in packed form: see [`crate::chat::files::unpack`].
+    pub(crate) files: Since<4, Vec<u8>>,
+}
+
+/// The first fields of a message's row, used for binary search. Neither decreases as the seq increases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MessageHead {
+    /// The revision that created the message.
+    pub(crate) created_rev: Revision,
+    /// The largest sent_at of all messages up to this one.
+    pub(crate) sent_at_max_ms: u64,
+}
+
+impl MessageHead {
+    /// Decodes only the head of a message's row.
+    pub(crate) fn decode(row: &[u8]) -> Result<Self, DecodeError> {
+        codec::decode_prefix(MessageRow::KIND, codec::known_form(row), row).map(|(head, _)| head)
+    }
+}
+
+impl MessageRow {
+    pub(crate) fn entity(self, room: String, seq: Seq) -> Message {
+        Message {
+            room,
+            seq,
+            rev: self.rev,
+            sender: self.sender_name,
+            sent_at_ms: self.sent_at_ms,
+            kind: self.kind,
+            text: self.text,
+            client_id: self.client_id,
+            reply_to: self.reply_to,
+            attributes: self.attributes,
+            edited_at_ms: self.edited_at_ms,
+            redacted_at_ms: self.redacted_at_ms,
+            sender_id: Since(Some(self.sender)),
+            thread: self.thread,
+            mentions: self.mentions,
+            count: self.count,
+            files: self.files,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ClientIdRow {
+    pub(crate) seq: Seq,
+}
+
+/// A room event other than a message. A room's deletion is not stored, because the feed is deleted with the room.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FeedRow {
+    pub(crate) body: EventBody,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DedupRow {
+    pub(crate) fingerprint: u128,
+    /// The expiry time, on the replicated clock.
+    pub(crate) expires_ms: u64,
+    pub(crate) decided: StoredResult,
+}
+
+/// The result stored under an idempotency key: only ids, seqs, revisions, times and codes. The answer's names and texts
+/// are taken from the retried command. Stored variant tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum StoredResult {
+    UserCreated {
+        id: UserId,
+        rev: Revision,
+        at_ms: u64,
+    },
+    UserUpdated {
+        id: UserId,
+        rev: Revision,
+    },
+    RoomCreated {
+        id: RoomId,
+        rev: Revision,
+        at_ms: u64,
+        members: u64,
+    },
+    RoomUpdated {
+        id: RoomId,
+        rev: Revision,
+    },
+    Member {
+        role: Role,
+        joined_at_ms: u64,
+        joined_seq: Seq,
+        rev: Revision,
+        created: bool,
+    },
+    Deleted,
+    Sent {
+        seq: Seq,
+        rev: Revision,
+        sent_at_ms: u64,
+    },
+    /// The seqs as runs of (first, count). A batch without duplicates is a single run.
+    SentBatch {
+        runs: Vec<(Seq, u64)>,
+        rev: Revision,
+    },
+    Refused(Rejection),
+    VersionRaised,
+    MessageEdited {
+        rev: Revision,
+    },
+    /// Becomes `LockGranted` or `Refused` when the wait ends.
+    LockWaiting {
+        lock: LockId,
+        since: Revision,
+    },
+    LockGranted {
+        token: FencingToken,
+        expires_ms: u64,
+    },
+    /// Stores the owner, because the command does not contain it.
+    LockRenewed {
+        owner: String,
+        token: FencingToken,
+        expires_ms: u64,
+    },
+    /// Replaces `Refused` from cluster version 4 on.
+    RefusedFor(Refusal),
+    Changed,
+    FileAdded {
+        id: FileId,
+    },
+    RecordPut {
+        rev: Revision,
+        ttl: Option<Ttl>,
+    },
+    InstancePut {
+        rev: Revision,
+    },
+    ShareRenewed {
+        owner: String,
+    },
+    Transacted {
+        succeeded: bool,
+        /// One result for each operation.
+        kept: Vec<StoredResult>,
+        rev: Revision,
+    },
+    Requeued(Requeued),
+}
+
+impl StoredResult {
+    /// Converts a refusal to the form that this cluster version stores.
+    pub(crate) fn refused(refusal: Refusal, version: u32) -> Self {
+        if version >= REFUSALS_BY_KIND {
+            StoredResult::RefusedFor(refusal)
+        } else {
+            StoredResult::Refused(refusal.in_format_1())
+        }
+    }
+}
+
+/// An entry in the expiry queue of idempotency records. All of the data is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DedupExpiryRow {}
+
+/// The cluster version (see [`crate::engine::version`]).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct VersionRow {
+    pub(crate) version: u32,
+}
+
+/// Totals for everything that expires, except idempotency keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct TimersRow {
+    /// Nothing expires before this time; `None` if the queue is empty. It shows without a scan that there is nothing to
+    /// sweep, and lets the sweep skip deleted rows.
+    pub(crate) next_ms: Option<u64>,
+    /// How many locks there are, held or not.
+    pub(crate) locks: u64,
+    pub(crate) sessions: u64,
+}
+
+/// An entry in the expiry queue. All of the data is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ExpiryRow {}
+
+/// An earlier text of an edited message.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MessageRevisionRow {
+    /// Numbers the message's earlier texts from 1, so the last number is also their count.
+    pub(crate) number: u32,
+    pub(crate) text: String,
+    /// The time of the send or edit that produced this text.
+    pub(crate) at_ms: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct SessionRow {
+    pub(crate) user: UserId,
+    /// The revision that created the session.
+    pub(crate) began: Revision,
+    pub(crate) device: Option<String>,
+    pub(crate) created_at_ms: u64,
+    /// The expiry time, on the replicated clock.
+    pub(crate) expires_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UserSessionRow {
+    pub(crate) token: TokenHash,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct LockRow {
+    pub(crate) name: String,
+    pub(crate) rev: Revision,
+    pub(crate) last_token: FencingToken,
+    pub(crate) holder: Option<HolderRow>,
+    pub(crate) waiters: u32,
+    /// No current waiter began before this revision, so the search for the next waiter can skip deleted rows.
+    pub(crate) served: Revision,
+    /// The lock's time in the expiry queue: when the holder's ttl ends, or when a free lock is deleted.
+    pub(crate) timer_ms: u64,
+    /// The holders of shares. Empty while the lock has an exclusive holder.
+    pub(crate) sharers: Since<4, Sharers>,
+    pub(crate) broken: Since<4, Option<Break>>,
+}
+
+/// An exclusive or shared holder of a lock. Part of the lock's row, or of a sharer's row.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct HolderRow {
+    pub(crate) owner: String,
+    pub(crate) caller: UserId,
+    pub(crate) token: FencingToken,
+    /// The revision of the holder's request.
+    pub(crate) since: Revision,
+    /// The id of the request, whose client may not have received the grant. It is `NOBODY` after a retry under the same
+    /// idempotency key.
+    pub(crate) waiter: WaiterId,
+    /// The ttl with which the lock was acquired.
+    pub(crate) ttl_ms: u64,
+    /// The expiry time, on the replicated clock.
+    pub(crate) expires_ms: u64,
+    pub(crate) data: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct LockNameRow {
+    pub(crate) lock: LockId,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct WaiterRow {
+    pub(crate) owner: String,
+    pub(crate) caller: UserId,
+    /// The id of the request. It is `NOBODY` after a retry under the same idempotency key.
+    pub(crate) waiter: WaiterId,
+    pub(crate) home: WaiterNode,
+    pub(crate) ttl_ms: u64,
+    /// The time of the request. Like `deadline_ms`, it is on the replicated clock.
+    pub(crate) asked_ms: u64,
+    pub(crate) deadline_ms: u64,
+    pub(crate) data: Option<String>,
+    /// The request's idempotency key. Its record says `LockWaiting` until the wait ends.
+    pub(crate) key: Option<String>,
+    /// Whether the request is for a shared lock.
+    pub(crate) shares: Since<4, bool>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct NodeWaiterRow {
+    pub(crate) run: RunId,
+}
+
+/// The changes that one log entry made (see [`crate::feeds::journal`]).
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct JournalRow {
+    /// The time of the entry, on the replicated clock.
+    pub(crate) at_ms: u64,
+    /// The touched items in order, each with its revision as an offset from the entry's first revision.
+    pub(crate) touched: Vec<(u32, Touched)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct JournalStartRow {
+    /// The journal has every change after this revision.
+    pub(crate) after: Revision,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct CursorRow {
+    pub(crate) position: Position,
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,211 @@
+//! The cluster version: which commands, fields and rules the nodes of a cluster may use.
+//!
+//! A rolling upgrade runs nodes of two builds side by side, and both must compute the same state from the same log. So
+//! a new build's features stay unused until the state says that all nodes support them. The version is a row of the
+//! state. The leader raises it with a command ([`crate::Command::RaiseVersion`]) once every member's build supports the
+//! next version. It never decreases.
+//!
+//! | version | adds |
+//! |---|---|
+//! | 1 | everything that is not listed below |
+//! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
+//! | 3 | locks, sessions, edited and redacted messages |
+//! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread |
+//!
+//! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
+//! - for a command, in its [`CommandProperties`];
+//! - for a rule, by comparing the constant with the version in the command's context;
+//! - for a field of a row, a command or an outcome, with [`crate::engine::codec::Since`].
+//!
+//! The recorded log (`tests/rules/recorded.rs`) fails if a change affects the state of an older version.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, VersionRaised};
+use crate::engine::codec;
+use crate::engine::command::{Caller, Envelope};
+use crate::engine::keys::at;
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::rows::{JournalStartRow, StoredResult, VersionRow};
+use crate::engine::view::View;
+use crate::feeds::changes;
+
+/// The oldest cluster version that this build can be part of.
+pub const VERSION_MIN: u32 = 1;
+/// The newest cluster version that this build supports.
+pub const VERSION_MAX: u32 = 5;
+
+/// The version of a state whose version has never been raised.
+pub const VERSION_FIRST: u32 = 1;
+/// From this version on, one node may replace another in a single membership change.
+pub const REPLACES: u32 = 2;
+
+/// From this version on there are locks, sessions, edited and redacted messages.
+pub const LOCKS_SESSIONS_EDITS: u32 = 3;
+
+/// From this version on, an idempotency record stores the kind of a refusal instead of its text.
+pub(crate) const REFUSALS_BY_KIND: u32 = 4;
+/// From this version on, the refusal to delete a user lists the rooms of which the user is the last owner, not only the
+/// first.
+pub(crate) const LAST_OWNER_LISTS_ROOMS: u32 = 4;
+/// From this version on there is a journal.
+pub const JOURNAL: u32 = 4;
+
+/// From this version on, messages can have reactions and can be pinned.
+pub(crate) const PINS_REACTIONS: u32 = 4;
+
+/// From this version on a session can be ended from another one.
+pub(crate) const SESSION_MANAGEMENT: u32 = 4;
+
+/// From this version on there are files.
+pub const FILES: u32 = 4;
+
+/// From this version on, users can store private data.
+pub(crate) const USER_DATA: u32 = 4;
+
+/// From this version on, users can register devices for push notifications.
+pub(crate) const NOTIFICATIONS: u32 = 4;
+
+/// From this version on users have roles, avatars and former names.
+pub(crate) const ROLES_AND_RENAMES: u32 = 4;
+
+/// From this version on, admins can issue password reset tokens.
+pub(crate) const PASSWORD_TOKENS: u32 = 4;
+
+/// From this version on, each user has a feed of the events of all their rooms.
+pub(crate) const FEEDS: u32 = 4;
+
+/// From this version on there are receipts, mentions and threads.
+pub(crate) const RECEIPTS: u32 = 4;
+
+/// From this version on there are bans, invitations, blocked users, retention, reports.
+pub(crate) const MODERATION: u32 = 4;
+
+/// From this version on there is the bus: records, transactions, services, elections, shared locks, groups and hooks.
+pub const BUS: u32 = 4;
+
+/// From this version on there is an audit.
+pub const AUDIT: u32 = 4;
+
+/// From this version on, users can sign in through external identity providers.
+pub(crate) const IDENTITIES: u32 = 4;
+
+/// From this version on, the client URLs of nodes may begin with `https://`. Older builds refuse such URLs.
+pub const ENCRYPTED_URLS: u32 = 4;
+
+/// From this version on a node may keep its log in a format that older builds do not know.
+pub const LOG_IN_SEGMENTS: u32 = 4;
+
+/// From this version on the journal has an index by kind of change.
+pub(crate) const KIND_INDEX: u32 = 5;
+
+/// From this version on, mentions in thread replies have an index by thread.
+pub(crate) const THREAD_MENTIONS: u32 = 5;
+
+const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
+
+/// Returns the cluster version that an envelope needs. A node checks it before proposing, because an older build could
+/// not decode the envelope.
+pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
+    let fields = codec::form(encoded).map_or(VERSION_FIRST, u32::from);
+    let caller = match envelope.caller {
+        Caller::Root | Caller::User(_) => VERSION_FIRST,
+        Caller::Session(_) => LOCKS_SESSIONS_EDITS,
+    };
+    caller.max(fields).max(envelope.command.traits().since)
+}
+
+/// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not
+/// support the new version exits. Root only: the leader proposes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RaiseVersion {
+    pub to: u32,
+}
+
+impl Rules for RaiseVersion {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: VERSION_FIRST,
+        long: false,
+        frees_space: false,
+    };
+
+    /// Accepts every command, because only the state shows whether `to` is higher.
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<VersionRaised>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::RaiseVersion.into());
+        }
+        context.check_conditions(None)?;
+        let (version, to) = (context.version, self.to);
+        if to <= version {
+            return Err(Refusal::VersionNotRaised { version, to }.into());
+        }
+        if version < JOURNAL && to >= JOURNAL {
+            let after = context.system.revision;
+            context.version = to;
+            context.put_invisible(at::JournalStart {}, &JournalStartRow { after });
+        }
+        if version < KIND_INDEX && to >= KIND_INDEX {
+            changes::index::begin(context);
+        }
+        context.put_invisible(at::Version {}, &VersionRow { version: to });
+        Ok(Applied::new(VersionRaised { version: to }))
+    }
+}
+
+impl Idempotent for RaiseVersion {
+    fn to_record(_: &VersionRaised, _now_ms: u64) -> StoredResult {
+        StoredResult::VersionRaised
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<VersionRaised, Stop> {
+        match kept {
+            StoredResult::VersionRaised => Ok(VersionRaised { version: self.to }),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::RaiseVersion;
+    use crate::chat::edits::RedactMessage;
+    use crate::engine::memory::Memory;
+    use crate::{Caller, Code, Command, Conditions, EntryMeta, Envelope, Outcome, Overlay, Seq, SpaceId, apply};
+
+    fn run(memory: &mut Memory, command: impl Into<Command>) -> Outcome {
+        let mut state = Overlay::new(memory.snapshot());
+        let envelope = Envelope {
+            space: SpaceId::MAIN,
+            caller: Caller::Root,
+            request_id: String::new(),
+            idempotency: None,
+            conditions: Conditions::default(),
+            command: command.into(),
+        };
+        let outcome = apply(&mut state, EntryMeta::default(), envelope).unwrap();
+        memory.write(state.into_changes());
+        outcome
+    }
+
+    #[test]
+    fn a_command_waits_for_its_version() {
+        let mut memory = Memory::new();
+        let gated = || RedactMessage {
+            room: "r".to_owned(),
+            seq: Seq(1),
+        };
+        let refused = run(&mut memory, gated()).response.unwrap_err();
+        assert_eq!(refused.code, Code::Conflict);
+        assert!(refused.detail.contains("needs cluster version 3"), "{refused:?}");
+        assert!(memory.is_empty());
+        run(&mut memory, RaiseVersion { to: 3 }).response.unwrap();
+        // At version 3 the command runs, and finds that the room does not exist.
+        assert_eq!(run(&mut memory, gated()).response.unwrap_err().code, Code::NotFound);
+    }
+}

@@ -1,0 +1,12 @@
+//! The ordered records of what changed, and the queries that follow them.
+//!
+//! The [`journal`] lists what each revision touched. The [`user_feed`], the feed of all [`changes`] and the [`audit`]
+//! are read from it. A room has its own [`stream`], and a client starts from the [`overview`].
+
+pub mod audit;
+pub mod changes;
+pub mod journal;
+pub mod overview;
+pub mod private_events;
+pub mod stream;
+pub mod user_feed;

@@ -1,0 +1,333 @@
+//! The audit actions, and the details that the audit records for each command.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::identities::Identity;
+use crate::bus::consumers::QueueKind;
+use crate::chat::messages::NewMessage;
+use crate::engine::command::{Command, Patch};
+use crate::entity::{Role, UserRole};
+use crate::ids::{Revision, Seq, UserId};
+use crate::moderation::bulk_redactions::Sender;
+
+macro_rules! actions {
+    ($($deed:ident = $name:literal;)*) => {
+        /// An audited action.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+        pub enum AuditAction {
+            $($deed,)*
+        }
+
+        impl AuditAction {
+            /// All actions.
+            pub const ALL: &[AuditAction] = &[$(AuditAction::$deed),*];
+
+            /// Returns the action's name. Programs that read the audit rely on it, so it must never change.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(AuditAction::$deed => $name,)*
+                }
+            }
+        }
+    };
+}
+
+// Tags are never reused, so add new actions at the end.
+actions! {
+    CreateUser = "user.create";
+    UpdateUser = "user.update";
+    DeleteUser = "user.delete";
+    SignIn = "user.sign_in";
+    SignOut = "user.sign_out";
+    OpenSession = "session.open";
+    ProlongSession = "session.prolong";
+    EndSession = "session.end";
+    AllowPassword = "password.allow";
+    SetPassword = "password.set";
+    AddIdentity = "identity.add";
+    RemoveIdentity = "identity.remove";
+    CreateRoom = "room.create";
+    UpdateRoom = "room.update";
+    DeleteRoom = "room.delete";
+    ReadRoom = "room.read";
+    PutMember = "member.put";
+    RemoveMember = "member.remove";
+    PutBan = "ban.put";
+    RemoveBan = "ban.remove";
+    PutInvitation = "invitation.put";
+    RemoveInvitation = "invitation.remove";
+    EditMessage = "message.edit";
+    RedactMessage = "message.redact";
+    RedactAllOf = "message.redact_all";
+    PinMessage = "message.pin";
+    UnpinMessage = "message.unpin";
+    CreateReport = "report.create";
+    CloseReport = "report.close";
+    AddNode = "node.add";
+    RemoveNode = "node.remove";
+    TransferLeadership = "cluster.transfer";
+    LeaveOut = "audit.left_out";
+    ImportMessages = "message.import";
+    TakeBackup = "backup.take";
+    BreakLock = "lock.break";
+    Transact = "txn.run";
+    PutGroup = "consumer.put";
+    DeleteGroup = "consumer.delete";
+    PutHook = "hook.put";
+    DeleteHook = "hook.delete";
+    AddIncoming = "incoming.add";
+    DeleteIncoming = "incoming.delete";
+}
+
+/// A detail of an audited action. Tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum AuditDetail {
+    Room(String),
+    Message(Seq),
+    /// The name of the affected user.
+    User(String),
+    /// The id of the affected user, who may have been deleted.
+    UserId(UserId),
+    NewName(String),
+    UserRole(UserRole),
+    RoomRole(Role),
+    Fields(Vec<Field>),
+    Session(Revision),
+    Report(Revision),
+    /// An identity at an external issuer.
+    Identity(Identity),
+    Node(u64),
+    /// The node that the added node replaces.
+    Replaces(u64),
+    Lock(String),
+    /// The name of a consumer group or a hook.
+    Name(String),
+}
+
+/// A changed field whose value the audit does not record. Tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum Field {
+    DisplayName,
+    Email,
+    Password,
+    Attributes,
+    Avatar,
+    Title,
+    Join,
+    Retention,
+}
+
+impl Field {
+    /// Returns the field's name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Field::DisplayName => "display_name",
+            Field::Email => "email",
+            Field::Password => "password",
+            Field::Attributes => "attributes",
+            Field::Avatar => "avatar",
+            Field::Title => "title",
+            Field::Join => "join",
+            Field::Retention => "retention",
+        }
+    }
+}
+
+/// Returns the audit action of a command and its details, or `None` if the command is not audited.
+///
+/// Not audited are messages (the room's history shows them), users' private data, frequent changes (locks, records,
+/// services, elections), and the nodes' own maintenance. The match is exhaustive so that every new command must be
+/// classified.
+pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> {
+    let user = |user: &String| AuditDetail::User(user.clone());
+    let room = |room: &String| AuditDetail::Room(room.clone());
+    let either = |yes: bool, (one, other): (AuditAction, AuditAction)| if yes { one } else { other };
+    Some(match command {
+        Command::CreateUser(it) => (AuditAction::CreateUser, vec![user(&it.user)]),
+        Command::UpdateUser(it) => {
+            let mut about = vec![user(&it.user)];
+            about.extend(it.name.0.clone().map(AuditDetail::NewName));
+            about.extend(it.role.0.map(AuditDetail::UserRole));
+            about.extend(fields(&[
+                (Field::DisplayName, it.display_name != Patch::Keep),
+                (Field::Email, it.email != Patch::Keep),
+                (Field::Password, it.password_hash != Patch::Keep),
+                (Field::Attributes, it.attributes != Patch::Keep),
+                (Field::Avatar, it.avatar.0 != Patch::Keep),
+            ]));
+            (AuditAction::UpdateUser, about)
+        }
+        Command::DeleteUser(it) => (AuditAction::DeleteUser, vec![user(&it.user)]),
+        Command::CreateSession(it) => (AuditAction::SignIn, vec![user(&it.user)]),
+        Command::SignInAs(it) => (AuditAction::SignIn, vec![AuditDetail::Identity(it.identity.clone())]),
+        Command::EndSession(_) => (AuditAction::SignOut, vec![]),
+        Command::OpenSession(it) => (AuditAction::OpenSession, vec![user(&it.user)]),
+        Command::ProlongSession(it) => (
+            AuditAction::ProlongSession,
+            vec![AuditDetail::Identity(it.identity.clone())],
+        ),
+        Command::EndOneSession(it) => {
+            let about = it.user.as_ref().map(user).into_iter();
+            (
+                AuditAction::EndSession,
+                about.chain([AuditDetail::Session(it.session)]).collect(),
+            )
+        }
+        Command::AllowPassword(it) => (AuditAction::AllowPassword, vec![user(&it.user)]),
+        Command::SetPassword(it) => (AuditAction::SetPassword, vec![user(&it.user)]),
+        Command::LinkIdentity(it) => {
+            let about = vec![user(&it.user), AuditDetail::Identity(it.identity.clone())];
+            (AuditAction::AddIdentity, about)
+        }
+        Command::UnlinkIdentity(it) => {
+            let about = vec![user(&it.user), AuditDetail::Identity(it.identity.clone())];
+            (AuditAction::RemoveIdentity, about)
+        }
+        Command::CreateRoom(it) => (AuditAction::CreateRoom, vec![room(&it.room)]),
+        Command::OpenDirect(it) => (AuditAction::CreateRoom, vec![user(&it.user)]),
+        Command::UpdateRoom(it) => {
+            let changed = fields(&[
+                (Field::Title, it.title != Patch::Keep),
+                (Field::Attributes, it.attributes != Patch::Keep),
+                (Field::Join, it.join.0 != Patch::Keep),
+                (Field::Retention, it.retention.0 != Patch::Keep),
+            ]);
+            (
+                AuditAction::UpdateRoom,
+                [room(&it.room)].into_iter().chain(changed).collect(),
+            )
+        }
+        Command::DeleteRoom(it) => (AuditAction::DeleteRoom, vec![room(&it.room)]),
+        Command::PutMember(it) => {
+            let mut about = vec![room(&it.room), user(&it.user)];
+            about.extend(it.role.map(AuditDetail::RoomRole));
+            (AuditAction::PutMember, about)
+        }
+        Command::RemoveMember(it) => (AuditAction::RemoveMember, vec![room(&it.room), user(&it.user)]),
+        Command::BanUser(it) => {
+            let deed = either(it.ban.is_some(), (AuditAction::PutBan, AuditAction::RemoveBan));
+            (deed, vec![room(&it.room), user(&it.user)])
+        }
+        Command::Invite(it) => {
+            let deed = either(it.invited, (AuditAction::PutInvitation, AuditAction::RemoveInvitation));
+            (deed, vec![room(&it.room), user(&it.user)])
+        }
+        Command::EditMessage(it) => (
+            AuditAction::EditMessage,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
+        Command::RedactMessage(it) => (
+            AuditAction::RedactMessage,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
+        Command::RedactAllOf(it) => {
+            let sender = match &it.sender {
+                Sender::Name(name) => user(name),
+                Sender::Id(id) => AuditDetail::UserId(*id),
+            };
+            (AuditAction::RedactAllOf, vec![room(&it.room), sender])
+        }
+        Command::PinMessage(it) => {
+            let deed = either(it.pinned, (AuditAction::PinMessage, AuditAction::UnpinMessage));
+            (deed, vec![room(&it.room), AuditDetail::Message(it.seq)])
+        }
+        Command::ReportMessage(it) => (
+            AuditAction::CreateReport,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
+        Command::CloseReport(it) => (AuditAction::CloseReport, vec![AuditDetail::Report(it.report)]),
+        Command::SendMessages(it) if it.messages.iter().any(is_imported) => {
+            let sender = it.messages.first().and_then(|message| message.sender.as_ref());
+            let is_one = it.messages.iter().all(|message| message.sender.as_ref() == sender);
+            let sender = sender.filter(|_| is_one).map(user);
+            (
+                AuditAction::ImportMessages,
+                [room(&it.room)].into_iter().chain(sender).collect(),
+            )
+        }
+        Command::BreakLock(it) => (AuditAction::BreakLock, vec![AuditDetail::Lock(it.lock.clone())]),
+        Command::PutGroup(it) => (AuditAction::PutGroup, named(&it.group, it.wanted.room.as_ref())),
+        Command::PutHook(it) => (AuditAction::PutHook, named(&it.hook, it.wanted.room.as_ref())),
+        Command::DeleteQueue(it) => {
+            let deed = either(
+                it.queue.kind == QueueKind::Group,
+                (AuditAction::DeleteGroup, AuditAction::DeleteHook),
+            );
+            (deed, named(&it.queue.name, None))
+        }
+        Command::AddIncoming(it) => (AuditAction::AddIncoming, named(&it.name, Some(&it.room))),
+        Command::DeleteIncoming(it) => (AuditAction::DeleteIncoming, named(&it.name, Some(&it.room))),
+        // Used only if the transaction is refused. In a successful one, each operation gets its own record.
+        Command::Transact(it) => {
+            it.then.iter().chain(&it.otherwise).find_map(of_command)?;
+            (AuditAction::Transact, vec![])
+        }
+        Command::ShareLock(_)
+        | Command::PutRecord(_)
+        | Command::DeleteRecord(_)
+        | Command::PutInstance(_)
+        | Command::DeleteInstance(_)
+        | Command::PutCandidate(_)
+        | Command::DeleteCandidate(_)
+        | Command::TakeDeliveries(_)
+        | Command::SettleDeliveries(_)
+        | Command::Requeue(_)
+        | Command::PauseHook(_) => return None,
+        Command::SendMessages(_) | Command::AddFile(_) | Command::React(_) => return None,
+        Command::PutData(_)
+        | Command::PutReceipts(_)
+        | Command::ReadThread(_)
+        | Command::PutDevice(_)
+        | Command::PutNotifications(_)
+        | Command::BlockUser(_)
+        | Command::MuteRoom(_) => return None,
+        Command::AcquireLock(_) | Command::RenewLock(_) | Command::ReleaseLock(_) | Command::AbandonLock(_) => {
+            return None;
+        }
+        Command::RaiseVersion(_)
+        | Command::DropWaiters(_)
+        | Command::ForgetDevice(_)
+        | Command::KeepPushKey(_)
+        | Command::ClaimDue(_)
+        | Command::Tick(_)
+        | Command::TrimJournal(_)
+        | Command::KeepPlace(_)
+        | Command::TrimRoom(_)
+        | Command::SweepFiles(_)
+        | Command::AdvanceRedactions(_)
+        | Command::KeepAudit(_)
+        | Command::NoteAudit(_) => return None,
+    })
+}
+
+/// Returns whether the message overrides its sender or its time.
+fn is_imported(message: &NewMessage) -> bool {
+    message.sender.is_some() || message.sent_at_ms.is_some()
+}
+
+fn named(name: &str, room: Option<&String>) -> Vec<AuditDetail> {
+    let room = room.cloned().map(AuditDetail::Room);
+    room.into_iter().chain([AuditDetail::Name(name.to_owned())]).collect()
+}
+
+fn fields(changed: &[(Field, bool)]) -> Option<AuditDetail> {
+    let changed: Vec<Field> = changed
+        .iter()
+        .filter(|(_, yes)| *yes)
+        .map(|(field, _)| *field)
+        .collect();
+    (!changed.is_empty()).then_some(AuditDetail::Fields(changed))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn action_names_are_unique() {
+        let names: BTreeSet<&str> = AuditAction::ALL.iter().map(|deed| deed.name()).collect();
+        assert_eq!(names.len(), AuditAction::ALL.len());
+    }
+}

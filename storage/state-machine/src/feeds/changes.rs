@@ -1,0 +1,478 @@
+//! The change feed: all changes of the store in one order, for external services.
+//!
+//! The feed reads the journal, which holds references to what changed but no content. An [`Item`] is one such
+//! reference, small enough for a consumer group to store. [`RenderChanges`] adds the current content.
+
+mod follower;
+pub(crate) mod index;
+mod views;
+
+use std::collections::BTreeSet;
+
+use bincode::{Decode, Encode};
+
+pub use self::follower::GetFollowerTopics;
+pub(crate) use self::follower::{WAKE_INTERVAL_REVISIONS, topics};
+pub use self::views::{ChangeView, Content, RenderChanges};
+use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, check_range};
+use crate::engine::apply::Context;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::SystemRow;
+use crate::engine::version::BUS;
+use crate::engine::view::View;
+use crate::event::{EventBody, Topic};
+use crate::feeds::journal::{self, Touched};
+use crate::feeds::user_feed;
+use crate::ids::{Position, Revision, RoomId, Seq};
+use crate::names;
+
+/// The maximum number of revisions that one query scans. At the limit, the response reports that there is more.
+const SCAN_REVISIONS_MAX: usize = 4096;
+/// The number of revisions read from the journal at a time.
+const REVISIONS_PER_READ: usize = 64;
+
+macro_rules! kinds {
+    ($($kind:ident = $name:literal,)*) => {
+        /// The kind of a change. Tags are never reused, so add new kinds at the end.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+        pub enum ChangeKind {
+            $($kind,)*
+        }
+
+        impl ChangeKind {
+            pub const ALL: &[ChangeKind] = &[$(ChangeKind::$kind),*];
+
+            /// Returns the event's name in the API.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(ChangeKind::$kind => $name,)*
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    Message = "message",
+    Edit = "edit",
+    Redact = "redact",
+    Reaction = "reaction",
+    Pin = "pin",
+    Member = "member",
+    Room = "room",
+    RoomDeleted = "room_deleted",
+    Receipt = "receipt",
+    User = "user",
+    Account = "account",
+    Report = "report",
+    Files = "files",
+    Record = "record",
+    Lock = "lock",
+    Election = "election",
+    Service = "service",
+}
+
+impl ChangeKind {
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.name() == name)
+    }
+}
+
+/// One change without its content. A batch of messages yields one item per message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Item {
+    /// The position from which to continue after this change. It is unique to the change.
+    pub position: Position,
+    pub kind: ChangeKind,
+    touched: Touched,
+}
+
+impl Item {
+    /// Returns the room in which the change happened, if any.
+    pub fn room(&self) -> Option<RoomId> {
+        room_of(self.touched)
+    }
+}
+
+fn room_of(touched: Touched) -> Option<RoomId> {
+    match touched {
+        Touched::Messages { room, .. }
+        | Touched::Edited { room, .. }
+        | Touched::Redacted { room, .. }
+        | Touched::InRoom { room }
+        | Touched::Room { room }
+        | Touched::RoomDeleted { room }
+        | Touched::Receipt { room, .. } => Some(room),
+        _ => None,
+    }
+}
+
+/// Which changes a reader wants.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct ChangeSelector {
+    pub room: Option<String>,
+    /// The wanted kinds. `None` means all kinds, including those of future releases.
+    pub events: Option<BTreeSet<ChangeKind>>,
+}
+
+impl ChangeSelector {
+    pub(crate) fn check(&self) -> Result<(), Rejection> {
+        self.room.as_ref().map_or(Ok(()), |room| names::check("room", room))
+    }
+
+    /// Builds a filter by resolving the room name to an id. A later room with the same name will not match.
+    pub(crate) fn filter<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Filter, Stop> {
+        let room = self.room.as_ref().map(|name| read.require_room(name)).transpose()?;
+        Ok(Filter {
+            room: room.map(|found| found.room),
+            wanted: self,
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Filter {
+    pub(crate) room: Option<RoomId>,
+    pub(crate) wanted: ChangeSelector,
+}
+
+impl Filter {
+    pub(crate) fn matches(&self, item: &Item) -> bool {
+        self.matches_room(item.touched) && self.matches_kind(item.kind)
+    }
+
+    fn matches_room(&self, touched: Touched) -> bool {
+        self.room.is_none() || self.room == room_of(touched)
+    }
+
+    fn matches_kind(&self, kind: ChangeKind) -> bool {
+        self.wanted.events.as_ref().is_none_or(|events| events.contains(&kind))
+    }
+}
+
+/// Where a reader begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum Start {
+    Now,
+    /// At the oldest retained change.
+    Oldest,
+    After(Position),
+}
+
+impl Start {
+    /// Resolves the start to a position. Refuses a position that is older than the journal, but accepts one that is
+    /// ahead of this state.
+    pub(crate) fn position<V: View + ?Sized>(self, read: &Reader<'_, V>, system: &SystemRow) -> Result<Position, Stop> {
+        let (needed, version) = (BUS, read.version()?);
+        let oldest = journal::start(read.view, read.space)?.ok_or(Refusal::VersionTooLow { needed, version })?;
+        let position = match self {
+            Start::Now => return Ok(Position::after(system.epoch, read.space, system.revision)),
+            Start::Oldest => return Ok(Position::after(system.epoch, read.space, oldest)),
+            Start::After(position) => position,
+        };
+        if (position.epoch, position.space) != (system.epoch, read.space) {
+            return Err(Refusal::OtherEpoch { position }.into());
+        }
+        if last_complete(position).revision < oldest {
+            return Err(QueueRefusal::ChangesGone { position }.into());
+        }
+        Ok(position)
+    }
+}
+
+/// Returns the end of the last revision that a reader at `position` has seen completely.
+fn last_complete(position: Position) -> Position {
+    let back = u64::from(position.index != Position::WHOLE);
+    let revision = Revision(position.revision.0.saturating_sub(back));
+    Position::after(position.epoch, position.space, revision)
+}
+
+/// The progress of a journal scan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ScanProgress {
+    /// The position to continue from. It never passes the journal's end. During apply, the journal does not yet include
+    /// the current entry.
+    pub(crate) next: Position,
+    /// Whether the scan stopped before the journal's end.
+    pub(crate) more: bool,
+    /// The time of the first revision after the scan's start, on the replicated clock.
+    pub(crate) first_at_ms: Option<u64>,
+}
+
+/// Calls `visit` for each wanted change after a position, until it returns false or `looked_max` revisions have been
+/// scanned. Revisions skipped by means of the [`index`] do not count. Returns `None` if the journal does not reach back
+/// to the position.
+pub(crate) fn scan<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (after, filter): (Position, &Filter),
+    looked_max: usize,
+    mut visit: impl FnMut(Item) -> bool,
+) -> Result<Option<ScanProgress>, Fatal> {
+    let mut walked = ScanProgress {
+        next: after,
+        more: true,
+        first_at_ms: None,
+    };
+    if let Some(room) = filter.room
+        && let Some(tail) = read.row(at::RoomTail { room })?
+        && tail.rev.max(tail.feed_rev.0) <= last_complete(after).revision
+    {
+        return skip_to_end(read, after);
+    }
+    let mut looked = 0;
+    while looked < looked_max {
+        let Some(changes) = journal::after(read.view, read.space, last_complete(walked.next), REVISIONS_PER_READ)?
+        else {
+            return Ok(None);
+        };
+        let is_last = changes.len() < REVISIONS_PER_READ;
+        looked += changes.len();
+        for change in changes {
+            walked.first_at_ms.get_or_insert(change.at_ms);
+            let whole = Position::after(after.epoch, after.space, change.rev);
+            let seen = if change.rev == after.revision { after.index } else { 0 };
+            if let Some(next) = scan_revision(read, (whole, seen), &change.touched, filter, &mut visit)? {
+                return Ok(Some(ScanProgress { next, ..walked }));
+            }
+            walked.next = whole;
+        }
+        if is_last {
+            walked.more = false;
+            break;
+        }
+        let seen = walked.next.revision;
+        let Some(skipped) = index::skip(read, filter, seen)? else {
+            walked.next.revision = journal::last(read.view, read.space)?.unwrap_or(seen);
+            walked.more = false;
+            break;
+        };
+        walked.next.revision = skipped;
+    }
+    Ok(Some(walked))
+}
+
+/// Skips to the journal's end without reading the rows in between. This keeps the hooks of quiet rooms cheap while
+/// other rooms are busy.
+fn skip_to_end<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<ScanProgress>, Fatal> {
+    let Some(first) = journal::after(read.view, read.space, last_complete(after), 1)? else {
+        return Ok(None);
+    };
+    let last = journal::last(read.view, read.space)?.filter(|last| *last >= after.revision);
+    Ok(Some(ScanProgress {
+        next: last.map_or(after, |last| Position::after(after.epoch, after.space, last)),
+        more: false,
+        first_at_ms: first.first().map(|change| change.at_ms),
+    }))
+}
+
+/// Visits the wanted changes of one revision. Returns the position at which `visit` stopped, if it did. Indexes within
+/// the revision are counted as in user feeds.
+fn scan_revision<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (whole, seen): (Position, u32),
+    parts: &[Touched],
+    filter: &Filter,
+    visit: &mut impl FnMut(Item) -> bool,
+) -> Result<Option<Position>, Fatal> {
+    let all: u32 = parts.iter().map(user_feed::index_count).sum();
+    let mut end = 0;
+    for &part in parts {
+        let begin = end;
+        end += user_feed::index_count(&part);
+        if end <= seen || !filter.matches_room(part) {
+            continue;
+        }
+        let Some(kind) = kind_of(read, whole.revision, part)?.filter(|kind| filter.matches_kind(*kind)) else {
+            continue;
+        };
+        let first_index = match part {
+            Touched::Messages { .. } => begin.max(seen) + 1,
+            _ => end,
+        };
+        for index in first_index..=end {
+            let touched = match part {
+                Touched::Messages { room, first, .. } => {
+                    let seq = Seq(first.0 + u64::from(index - begin - 1));
+                    let (first, last) = (seq, seq);
+                    Touched::Messages { room, first, last }
+                }
+                other => other,
+            };
+            let position = if index == all {
+                whole
+            } else {
+                Position { index, ..whole }
+            };
+            if !visit(Item {
+                position,
+                kind,
+                touched,
+            }) {
+                return Ok(Some(position));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the kind of one part of a change. Returns `None` if the feed omits the part, or if another part of the same
+/// change covers it.
+fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched) -> Result<Option<ChangeKind>, Fatal> {
+    Ok(match part {
+        // The row is missing if the room was deleted, or if the change only started a bulk redaction. The messages of a
+        // bulk redaction are reported one by one.
+        Touched::InRoom { room } => read
+            .row(at::Feed { room, rev, index: 0 })?
+            .map(|row| kind_in_room(&row.body)),
+        Touched::Named { index } => read.require(at::Named { rev, index })?.named.kind(),
+        other => kind_from_journal(other),
+    })
+}
+
+/// Returns the kind of an event that the journal records as [`Touched::InRoom`].
+fn kind_in_room(body: &EventBody) -> ChangeKind {
+    match body {
+        EventBody::Reaction { .. } => ChangeKind::Reaction,
+        EventBody::Pin { .. } => ChangeKind::Pin,
+        _ => ChangeKind::Member,
+    }
+}
+
+/// Returns the kind of a change if the journal alone determines it.
+fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
+    Some(match part {
+        Touched::Messages { .. } => ChangeKind::Message,
+        Touched::Edited { .. } => ChangeKind::Edit,
+        Touched::Redacted { .. } => ChangeKind::Redact,
+        Touched::Room { .. } => ChangeKind::Room,
+        Touched::RoomDeleted { .. } => ChangeKind::RoomDeleted,
+        Touched::Receipt { .. } => ChangeKind::Receipt,
+        Touched::User { .. } => ChangeKind::User,
+        Touched::Session { .. } | Touched::Data { .. } | Touched::Invitation { .. } => ChangeKind::Account,
+        Touched::Report { .. } => ChangeKind::Report,
+        Touched::Files => ChangeKind::Files,
+        Touched::Lock { .. } => ChangeKind::Lock,
+        Touched::InRoom { .. }
+        | Touched::Named { .. }
+        | Touched::Joined { .. }
+        | Touched::Left { .. }
+        | Touched::Unread { .. }
+        | Touched::Audit
+        | Touched::Queues => return None,
+    })
+}
+
+/// Reads a page of the change feed. For admins and services.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListChanges {
+    pub from: Start,
+    pub wanted: ChangeSelector,
+    pub limit: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangesPage {
+    pub changes: Vec<ChangeView>,
+    pub next: Position,
+    /// Whether the reader should ask again at once. This can be true for an empty page, if the filter matched none of
+    /// the scanned changes.
+    pub more: bool,
+}
+
+impl TypedQuery for ListChanges {
+    type Answer = ChangesPage;
+
+    fn may_take_long(&self) -> bool {
+        self.from != Start::Now
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.wanted.check()?;
+        check_range("limit", self.limit, 1..=DELIVERIES_MAX)
+    }
+
+    /// For a position that is ahead of this state, returns an empty page with the same position.
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<ChangesPage, Stop> {
+        who.check_bus()?;
+        let filter = self.wanted.clone().filter(read)?;
+        let after = self.from.position(read, system)?;
+        let mut items = Vec::new();
+        let walked = scan(read, (after, &filter), SCAN_REVISIONS_MAX, |item| {
+            items.push(item);
+            items.len() < self.limit as usize
+        })?;
+        let (next, more) = walked.map_or((after, false), |walked| (walked.next, walked.more));
+        let changes = views::render_up_to_limit(read, system.elapsed_ms, &items)?;
+        let next = match changes.last() {
+            Some(last) if changes.len() < items.len() => last.item.position,
+            _ => next,
+        };
+        let is_at_end = next == Position::after(system.epoch, read.space, system.revision);
+        let more = (more || changes.len() < items.len()) && !is_at_end;
+        Ok(ChangesPage { changes, next, more })
+    }
+}
+
+/// A changed object that has a name but no numeric id for the journal. Tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum NamedObject {
+    Record { collection: String, key: String },
+    Service { service: String, instance: String },
+    Election { election: String },
+    DeletedRoom { room: String },
+}
+
+impl NamedObject {
+    fn kind(&self) -> Option<ChangeKind> {
+        match self {
+            NamedObject::Record { .. } => Some(ChangeKind::Record),
+            NamedObject::Service { .. } => Some(ChangeKind::Service),
+            NamedObject::Election { .. } => Some(ChangeKind::Election),
+            NamedObject::DeletedRoom { .. } => None,
+        }
+    }
+}
+
+/// The name of a changed object. The row is kept as long as its revision is in the journal.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct NamedRow {
+    named: NamedObject,
+}
+
+/// Records in the journal that the current revision changes a named object.
+pub(crate) fn record_name<V: View>(context: &mut Context<'_, V>, named: NamedObject) -> Result<(), Fatal> {
+    let rev = context.rev;
+    let range = KeyGroup::of::<at::Named>(rev).range(context.space);
+    let index = match context.state.scan(&range.start, &range.end, true, 1)?.pop() {
+        Some((key, _)) => at::Named::decode(&key)?.index + 1,
+        None => 0,
+    };
+    if let Some(kind) = named.kind() {
+        context.wake(Topic::Changes(None, kind));
+    }
+    context.put(at::Named { rev, index }, &NamedRow { named });
+    context.touch(Touched::Named { index });
+    Ok(())
+}
+
+/// Stores the name of the room that the current revision deletes.
+pub(crate) fn record_deleted_room<V: View>(context: &mut Context<'_, V>, room: &str) {
+    if context.version >= BUS {
+        let (rev, named) = (context.rev, NamedObject::DeletedRoom { room: room.to_owned() });
+        context.put(at::Named { rev, index: 0 }, &NamedRow { named });
+    }
+}
+
+/// Deletes the names and index rows of revisions before `kept_from`, after the journal was trimmed.
+pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
+    let from = KeyGroup::all::<at::Named>().range(context.space).start;
+    let to = KeyGroup::of::<at::Named>(kept_from).range(context.space).start;
+    if !context.state.scan(&from, &to, false, 1)?.is_empty() {
+        context.state.delete_range(from, to);
+    }
+    index::trim(context, kept_from)
+}

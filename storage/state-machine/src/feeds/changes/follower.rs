@@ -1,0 +1,103 @@
+//! Selects the topics that wake a follower of the change feed. Writes that the follower does not want must cost it
+//! almost nothing.
+
+use super::{ChangeKind, ChangeSelector, Filter, index, kind_from_journal, kind_in_room, room_of};
+use crate::bus::consumers::{Queue, TAKE_SCAN_MAX};
+use crate::engine::apply::Outcome;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::event::Topic;
+
+/// A follower of one room is also woken once per this many revisions, to move its position past the changes of other
+/// rooms. Otherwise it would have to scan a long stretch of the journal to reach its next change.
+pub(crate) const WAKE_INTERVAL_REVISIONS: u64 = 4096;
+/// A multiplier that spreads the wake-ups of followers with neighbouring ids over distant revisions. It must be odd.
+const SPREAD: u64 = 1237;
+
+/// Returns the topics that a follower of the feed must watch. The follower must repeat this query after every wake-up.
+/// The caller must be allowed to read the feed or the queue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum GetFollowerTopics {
+    Queue(Queue),
+    Feed(ChangeSelector),
+}
+
+impl TypedQuery for GetFollowerTopics {
+    type Answer = Vec<Topic>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        match self {
+            GetFollowerTopics::Queue(queue) => queue.check(),
+            GetFollowerTopics::Feed(wanted) => wanted.check(),
+        }
+    }
+
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Vec<Topic>, Stop> {
+        let QueryContext { read, who, .. } = state;
+        match self {
+            GetFollowerTopics::Queue(queue) => {
+                let row = queue.find(read, who)?;
+                let mut topics = watched(state, &row.filter, row.id.0)?;
+                topics.push(Topic::queue(queue));
+                Ok(topics)
+            }
+            GetFollowerTopics::Feed(wanted) => {
+                who.check_bus()?;
+                let filter = wanted.clone().filter(read)?;
+                Ok(watched(state, &filter, filter.room.map_or(0, |room| room.0))?)
+            }
+        }
+    }
+}
+
+/// Returns the topics to watch for a filter. The list is never empty.
+fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Topic>, Fatal> {
+    let room = filter.room;
+    // Deleting the room ends a hook or a poll, so watch for that even if the filter excludes it.
+    let is_watched =
+        |kind: &&ChangeKind| filter.matches_kind(**kind) || (room.is_some() && **kind == ChangeKind::RoomDeleted);
+    let kinds = ChangeKind::ALL.iter().filter(is_watched);
+    let changes = kinds.map(|kind| Topic::Changes(room, *kind));
+    // The index skips any number of unwanted changes at a fixed cost, so no periodic wake-up is needed.
+    let indexed = index::covered(&state.read, filter, state.system.revision)?;
+    if room.is_none() && indexed.is_some_and(|kinds| !kinds.is_empty()) {
+        return Ok(changes.collect());
+    }
+    // A follower of a quiet room can also skip ahead cheaply. Other followers are woken after as many revisions as one
+    // take can scan.
+    let every = if room.is_some() {
+        WAKE_INTERVAL_REVISIONS
+    } else {
+        TAKE_SCAN_MAX as u64
+    };
+    let remainders = (id.wrapping_mul(SPREAD) % every..WAKE_INTERVAL_REVISIONS).step_by(every as usize);
+    Ok(changes.chain(remainders.map(Topic::Remainder)).collect())
+}
+
+/// Returns the topics of a command's changes. The topics of records, services and elections come from [`super::name`].
+pub(crate) fn topics(outcome: &Outcome) -> impl Iterator<Item = Topic> {
+    let events = outcome.events.iter().map(|event| {
+        let kind = kind_from_journal(event.touched()).unwrap_or_else(|| kind_in_room(&event.body));
+        (event.rev, Some(event.room), Some(kind))
+    });
+    let others = outcome
+        .touched
+        .iter()
+        .map(|&(rev, part)| (rev, room_of(part), kind_from_journal(part)));
+    events.chain(others).flat_map(|(rev, room, kind)| {
+        let anywhere = kind.map(|kind| Topic::Changes(None, kind));
+        let in_room = room.and(kind).map(|kind| Topic::Changes(room, kind));
+        [
+            Some(Topic::Remainder(rev.0 % WAKE_INTERVAL_REVISIONS)),
+            anywhere,
+            in_room,
+        ]
+        .into_iter()
+        .flatten()
+    })
+}

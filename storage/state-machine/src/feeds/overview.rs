@@ -1,0 +1,215 @@
+//! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
+//! order of the rooms: see [`ListActivity`].
+
+use crate::chat::receipts::{Unread, unread};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MessageHead, RoomTailRow, Row, UserRoomRow};
+use crate::engine::version::FEEDS;
+use crate::engine::view::View;
+use crate::entity::{Message, Role, Room};
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::names;
+
+/// A room as seen by one of its members.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary {
+    pub room: Room,
+    pub role: Role,
+    /// The room's last seq when the member joined.
+    pub joined_seq: Seq,
+    pub last_message: Option<Message>,
+    pub unread: Unread,
+}
+
+/// Returns the room's summary for a user. `None` if the user is not a member or the room does not exist.
+pub(crate) fn summary<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+    name: &str,
+) -> Result<Option<Summary>, Fatal> {
+    let (Some(row), Some(member)) = (read.row(at::Room { room })?, read.member(room, user, name)?) else {
+        return Ok(None);
+    };
+    let tail = read.tail(room)?;
+    let last_message = match tail.is_empty() {
+        true => None,
+        false => {
+            let seq = tail.last_seq;
+            Some(read.require(at::Message { room, seq })?.entity(row.name.clone(), seq))
+        }
+    };
+    let unread = unread(read, room, &tail, &member)?;
+    Ok(Some(Summary {
+        room: row.entity(room, &tail),
+        role: member.role,
+        joined_seq: member.joined_seq,
+        last_message,
+        unread,
+    }))
+}
+
+/// Refuses root, which is in no room and so has no feed, and cluster versions without feeds.
+pub(crate) fn check_has_feed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
+    if who.is_root() {
+        return Err(Refusal::RootHasNoFeed.into());
+    }
+    let (needed, version) = (FEEDS, read.version()?);
+    if version < needed {
+        return Err(Refusal::VersionTooLow { needed, version }.into());
+    }
+    Ok(())
+}
+
+/// Reads the summaries of these rooms, in the given order. Skips rooms that the caller is not in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetSummaries {
+    pub rooms: Vec<RoomId>,
+}
+
+impl TypedQuery for GetSummaries {
+    type Answer = Vec<Summary>;
+
+    fn may_take_long(&self) -> bool {
+        self.rooms.len() > 50
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Summary>, Stop> {
+        check_has_feed(read, who)?;
+        let summaries = self.rooms.iter().map(|room| summary(read, *room, who.id, &who.name));
+        Ok(summaries.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
+    }
+}
+
+/// Reads the summary of one room, by name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetSummary {
+    pub room: String,
+}
+
+impl TypedQuery for GetSummary {
+    type Answer = Summary;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Summary, Stop> {
+        check_has_feed(read, who)?;
+        let found = read.require_room(&self.room)?;
+        let room = || self.room.clone();
+        Ok(summary(read, found.room, who.id, &who.name)?.ok_or_else(|| Refusal::NotAMember { room: room() })?)
+    }
+}
+
+/// Lists all of the caller's rooms, without paging. A node uses it to decide which rooms feed the caller's stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListMemberships;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Memberships {
+    pub user: UserId,
+    pub rooms: Vec<RoomId>,
+}
+
+impl TypedQuery for ListMemberships {
+    type Answer = Memberships;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Memberships, Stop> {
+        check_has_feed(read, who)?;
+        let range = KeyGroup::of::<at::UserRoom>(who.id).range(read.space);
+        let mut rooms = Vec::new();
+        read.view
+            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
+                rooms.push(UserRoomRow::from_bytes(value)?.room);
+                Ok(())
+            })?;
+        Ok(Memberships { user: who.id, rooms })
+    }
+}
+
+/// When something last happened in a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Activity {
+    pub room: RoomId,
+    /// The revision of the last message, or of the room's creation if it has no messages.
+    pub message: Revision,
+    /// The revision of the last change that appears in feeds.
+    pub change: Revision,
+}
+
+/// Lists the activity of all rooms, ordered by id. Root only.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListActivity {
+    pub after: Option<RoomId>,
+    pub limit: usize,
+}
+
+impl TypedQuery for ListActivity {
+    type Answer = Vec<Activity>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Activity>, Stop> {
+        if !who.is_root() {
+            return Err(PrivilegedAction::KeepPlace.into());
+        }
+        let range = KeyGroup::all::<at::RoomTail>().range(read.space);
+        let from = match self.after {
+            Some(RoomId(last)) => at::RoomTail { room: RoomId(last + 1) }.encode(read.space),
+            None => range.start,
+        };
+        let tails = read.view.scan(&from, &range.end, false, self.limit)?;
+        let active = tails.iter().map(|(key, value)| {
+            let (at::RoomTail { room }, tail) = (RowKey::decode(key)?, RoomTailRow::from_bytes(value)?);
+            let message = match tail.is_empty() {
+                true => {
+                    let name = read.room(room)?.name;
+                    read.require(at::RoomName { name: &name })?.created_rev
+                }
+                false => {
+                    let mut created = tail.rev;
+                    let seq = tail.last_seq;
+                    let message = at::Message { room, seq }.encode(read.space);
+                    read.view.look(&message, &mut |row| {
+                        created = MessageHead::decode(row)?.created_rev;
+                        Ok(())
+                    })?;
+                    created
+                }
+            };
+            Ok(Activity {
+                room,
+                message,
+                change: tail.rev.max(tail.feed_rev.0),
+            })
+        });
+        Ok(active.collect::<Result<_, Fatal>>()?)
+    }
+}

@@ -1,0 +1,300 @@
+//! The contents of a room's stream: its messages and feed events in revision order, each with the position at which to
+//! resume after it.
+//!
+//! Within a room, one revision holds either messages (a batch is one revision) or feed events, never both. So the index
+//! in a position counts whichever of the two the revision has.
+
+use crate::chat::history::{messages, search};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery, check_limit};
+use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{FeedRow, MessageRow, RoomNameRow, RoomTailRow, Row, SystemRow};
+use crate::engine::view::{View, successor};
+use crate::entity::{Message, Room};
+use crate::event::{Event, EventBody};
+use crate::ids::{Position, Revision, RoomId, Seq};
+use crate::names;
+use crate::planted::{Bug, is_planted};
+
+/// Reads the next items of a room's stream: up to `limit` items after `after`, in order. Each message is one item.
+/// Access is checked again on every call.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetChanges {
+    pub room: String,
+    pub after: RoomCursor,
+    pub limit: u32,
+}
+
+/// Where a stream of one room begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RoomCursor {
+    /// First the messages after this seq, then everything from the revision at which the query ran.
+    AfterSeq(Seq),
+    /// From the current revision. The answer has no items, only the position to continue from.
+    Now,
+    /// Everything after the position.
+    After(Position),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RoomChanges {
+    pub items: Vec<RoomChange>,
+    /// Continue here: `RoomCursor::After(next)`. With no items and no more, this is a bookmark.
+    pub next: Position,
+    /// Whether more items are available right now.
+    pub more: bool,
+    /// The room's id, with which the caller can watch for further changes.
+    pub room: RoomId,
+}
+
+/// One event of a room's stream, with its position: a client that has seen it resumes after it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RoomChange {
+    pub position: Position,
+    pub body: RoomChangeBody,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RoomChangeBody {
+    Message(Box<Message>),
+    /// The message was edited at this position. It is shown in its current state, with any later edits, and without
+    /// text if it has been redacted since.
+    Edited(Box<Message>),
+    /// The message was redacted at this position.
+    Redacted(Box<Message>),
+    /// The room was created or changed. It is shown in its current state.
+    Room(Box<Room>),
+    /// Any other event in the room's feed.
+    Event(Event),
+}
+
+impl TypedQuery for GetChanges {
+    type Answer = RoomChanges;
+
+    /// A stream follows its room closely, so it rarely reads more than the latest changes.
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        check_limit(self.limit)
+    }
+
+    /// Refuses a position as expired if it is from another epoch or space, or older than the room, because it may
+    /// belong to an earlier room with this name. A position ahead of this state is returned unchanged, without items.
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<RoomChanges, Stop> {
+        let name = self.room.as_str();
+        let found = read.require_room(name)?;
+        read.check_room_access(who, name, &found)?;
+        let room = found.room;
+        let tail = read.tail(room)?;
+        let now = Position::after(system.epoch, read.space, system.revision);
+        let limit = self.limit as usize;
+
+        // Read one item more than the limit, to see whether the last revision is complete and whether more items
+        // follow.
+        let (items, next) = match self.after {
+            RoomCursor::Now => (Vec::new(), now),
+            RoomCursor::AfterSeq(seq) => {
+                let next = 1 + u64::from(is_planted(Bug::StreamResumeOffByOne));
+                let start = Seq(seq.0.saturating_add(next).clamp(tail.first_seq.0, tail.last_seq.0 + 1));
+                (message_items(read, room, name, &tail, start, limit + 1)?, now)
+            }
+            RoomCursor::After(position) => {
+                check_position(system, read, &found, name, position)?;
+                if position.revision > system.revision {
+                    (Vec::new(), position)
+                } else {
+                    let start = first_message(read, room, &tail, position)?;
+                    let messages = message_items(read, room, name, &tail, start, limit + 1)?;
+                    let events = feed_items(read, room, name, position, limit + 1)?;
+                    let mut items = messages;
+                    items.extend(events);
+                    items.sort_by_key(|item| (item.rev, item.index));
+                    (items, now)
+                }
+            }
+        };
+        let more = items.len() > limit;
+        let revs: Vec<Revision> = items.iter().map(|item| item.rev).collect();
+        let items: Vec<RoomChange> = items
+            .into_iter()
+            .take(limit)
+            .enumerate()
+            .map(|(n, item)| {
+                let last_of_revision = revs.get(n + 1) != Some(&item.rev);
+                let index = if last_of_revision {
+                    Position::WHOLE
+                } else {
+                    item.index + 1
+                };
+                RoomChange {
+                    position: Position {
+                        revision: item.rev,
+                        index,
+                        ..now
+                    },
+                    body: item.body,
+                }
+            })
+            .collect();
+        let next = match items.last() {
+            Some(last) if more => last.position,
+            _ => next,
+        };
+        Ok(RoomChanges {
+            items,
+            next,
+            more,
+            room,
+        })
+    }
+}
+
+/// An item of the stream, with its index within its revision.
+pub(crate) struct Item {
+    pub(crate) rev: Revision,
+    pub(crate) index: u32,
+    pub(crate) body: RoomChangeBody,
+}
+
+fn check_position<V: View + ?Sized>(
+    system: &SystemRow,
+    read: &Reader<'_, V>,
+    room: &RoomNameRow,
+    name: &str,
+    position: Position,
+) -> Result<(), Stop> {
+    if position.epoch != system.epoch || position.space != read.space {
+        return Err(Refusal::OtherEpoch { position }.into());
+    }
+    if position.revision < room.created_rev {
+        let oldest = Position::after(system.epoch, read.space, room.created_rev);
+        let room = name.to_owned();
+        return Err(Refusal::BeforeRoom { room, oldest, position }.into());
+    }
+    Ok(())
+}
+
+/// Returns the seq of the first message after the position.
+pub(crate) fn first_message<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    position: Position,
+) -> Result<Seq, Fatal> {
+    let behind = search(read, room, tail, |head| head.created_rev > position.revision)?;
+    if position.index == Position::WHOLE {
+        return Ok(behind);
+    }
+    let first = search(read, room, tail, |head| head.created_rev >= position.revision)?;
+    Ok(Seq(first.0 + u64::from(position.index)).min(behind))
+}
+
+pub(crate) fn message_items<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    name: &str,
+    tail: &RoomTailRow,
+    start: Seq,
+    limit: usize,
+) -> Result<Vec<Item>, Fatal> {
+    let messages = messages(read, room, name, start, limit)?;
+    let Some((first, _)) = messages.first() else {
+        return Ok(Vec::new());
+    };
+    // The page may begin in the middle of a batch.
+    let mut rev = first.created_rev;
+    let mut first_of_rev = if start == tail.first_seq {
+        start
+    } else {
+        search(read, room, tail, |head| head.created_rev >= rev)?
+    };
+    let mut items = Vec::with_capacity(messages.len());
+    for (head, message) in messages {
+        if head.created_rev != rev {
+            (rev, first_of_rev) = (head.created_rev, message.seq);
+        }
+        let index = u32::try_from(message.seq.0 - first_of_rev.0).expect("a batch is bounded");
+        items.push(Item {
+            rev,
+            index,
+            body: RoomChangeBody::Message(Box::new(message)),
+        });
+    }
+    Ok(items)
+}
+
+/// Returns the room's feed event of this revision. `None` if there is none, or if its message has been removed.
+pub(crate) fn feed_event_at<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    name: &str,
+    rev: Revision,
+) -> Result<Option<RoomChangeBody>, Fatal> {
+    match read.row(at::Feed { room, rev, index: 0 })? {
+        Some(FeedRow { body }) => render(read, room, name, rev, body),
+        None => Ok(None),
+    }
+}
+
+/// Renders a stored feed event with current contents. `None` if it refers to a message that retention has removed.
+fn render<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    name: &str,
+    rev: Revision,
+    body: EventBody,
+) -> Result<Option<RoomChangeBody>, Fatal> {
+    let message = |seq| -> Result<Option<Box<Message>>, Fatal> {
+        let row: Option<MessageRow> = read.row(at::Message { room, seq })?;
+        Ok(row.map(|row| Box::new(row.entity(name.to_owned(), seq))))
+    };
+    let space = read.space;
+    Ok(match body {
+        EventBody::Edited { seq } => message(seq)?.map(RoomChangeBody::Edited),
+        EventBody::Redacted { seq } => message(seq)?.map(RoomChangeBody::Redacted),
+        EventBody::Room => {
+            let now = read.room(room)?.entity(room, &read.tail(room)?);
+            Some(RoomChangeBody::Room(Box::new(now)))
+        }
+        EventBody::Pin { seq, .. } | EventBody::Reaction { seq, .. } if seq < read.tail(room)?.first_seq => None,
+        body => Some(RoomChangeBody::Event(Event { space, room, rev, body })),
+    })
+}
+
+pub(crate) fn feed_items<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    name: &str,
+    after: Position,
+    limit: usize,
+) -> Result<Vec<Item>, Fatal> {
+    // A room's feed has at most one event per revision. A position inside a revision counts messages of a batch or
+    // events of other rooms, so that revision's event is included.
+    let rev = match after.index {
+        Position::WHOLE => Revision(after.revision.0 + 1),
+        _ => after.revision,
+    };
+    let mut start = at::Feed { room, rev, index: 0 }.encode(read.space);
+    let end = KeyGroup::of::<at::Feed>(room).range(read.space).end;
+    let mut items = Vec::new();
+    loop {
+        let wanted = limit - items.len();
+        let rows = read.view.scan(&start, &end, false, wanted)?;
+        for (key, value) in &rows {
+            let at::Feed { rev, index, .. } = RowKey::decode(key)?;
+            let FeedRow { body } = FeedRow::from_bytes(value)?;
+            let shown = render(read, room, name, rev, body)?;
+            items.extend(shown.map(|body| Item { rev, index, body }));
+        }
+        match rows.last() {
+            // Some events were skipped because their messages are gone, so more items may follow.
+            Some((last, _)) if rows.len() == wanted && items.len() < limit => start = successor(last),
+            _ => return Ok(items),
+        }
+    }
+}

@@ -1,0 +1,669 @@
+//! The user feed: the events of all of a user's rooms, and the user's private events, in one order. Events carry the
+//! contents of the queried state, so a late event never overwrites newer data in a client.
+//!
+//! A node runs one query for all of its connected readers ([`FollowJournal`]). A reader that is behind catches up with
+//! its own queries. It reads the journal, which lists the changes of all users ([`GetFeed`]), or, if that is too long,
+//! only those of its rooms that have changed ([`GetFeedByRooms`]). Both lead to the same result.
+
+mod by_rooms;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub use self::by_rooms::GetFeedByRooms;
+use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MemberRow, RoomTailRow, Row, SystemRow, UserRoomRow};
+use crate::engine::view::View;
+use crate::entity::{Message, User};
+use crate::feeds::journal::{self, Touched};
+use crate::feeds::overview::{Summary, check_has_feed, summary};
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::feeds::stream::{RoomChangeBody, feed_event_at};
+use crate::ids::{Position, Revision, RoomId, Seq, UserId};
+
+/// The maximum number of journal changes that one query reads.
+const CHANGES_MAX: usize = 4096;
+/// A page ends with the event that reaches this count or `BYTES_MAX`.
+const EVENTS_MAX: usize = 256;
+const BYTES_MAX: usize = 256 << 10;
+
+/// The users for whom a query builds feed events.
+pub trait Audience: Sync {
+    /// Returns whether any of the users follows the room.
+    fn has_room(&self, room: RoomId) -> bool;
+    /// Returns whether this user is in the audience.
+    fn has_user(&self, user: UserId) -> bool;
+    /// Returns the users who follow the room.
+    fn in_room(&self, room: RoomId) -> Vec<UserId>;
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FeedEvent {
+    /// The position from which a client resumes after this event.
+    pub position: Position,
+    pub to: Recipients,
+    pub body: FeedEventBody,
+}
+
+/// The recipients of an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Recipients {
+    Members(RoomId),
+    User(UserId),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FeedEventBody {
+    /// An event of a room, the same as in the room's own stream.
+    Room {
+        room: String,
+        change: RoomChangeBody,
+    },
+    /// The user has joined a room.
+    Joined {
+        user: String,
+        summary: Box<Summary>,
+    },
+    /// A member's delivery or read receipt has advanced.
+    Receipt {
+        room: String,
+        reading: MemberReceipts,
+    },
+    /// The user's unread counts in a room.
+    Unread {
+        room: String,
+        unread: Unread,
+    },
+    /// The user's own profile has changed, or that of somebody who shares a room with the user.
+    Profile(Arc<User>),
+    /// Any profile may have changed, because the reader was away for too long to list them.
+    AllProfiles,
+    Own(PrivateEvent),
+}
+
+/// One item of a journal change, with the feed events that it produces.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JournalStep {
+    pub rev: Revision,
+    pub touched: Touched,
+    pub news: Vec<FeedEvent>,
+}
+
+/// Reads the feed events after a position for all of a node's readers. The answer is `None` if the journal does not
+/// reach back that far. Root only.
+pub struct FollowJournal<'a> {
+    pub after: Position,
+    pub audience: &'a dyn Audience,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JournalSteps {
+    pub steps: Vec<JournalStep>,
+    /// The users who leave a room in these steps, or in the later changes that this query has read. Events carry a
+    /// room's current contents, which may be newer than the user's departure.
+    pub leaving: Vec<(RoomId, UserId)>,
+    pub next: Position,
+    /// Whether more changes follow `next`.
+    pub more: bool,
+}
+
+impl TypedQuery for FollowJournal<'_> {
+    type Answer = Option<JournalSteps>;
+
+    /// A node follows the journal closely, so it rarely reads more than the latest changes.
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Option<JournalSteps>, Stop> {
+        if !who.is_root() {
+            return Err(PrivilegedAction::KeepPlace.into());
+        }
+        // Batches are never split in events that a node shares among all of its readers.
+        let page = ReadRange {
+            after: self.after,
+            through: system.revision,
+            may_split_batch: false,
+        };
+        Ok(steps(read, system, page, self.audience)?)
+    }
+}
+
+/// Reads the caller's feed after a position, from the journal. `rooms` holds the sorted ids of the caller's rooms.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetFeed<'a> {
+    /// The user that `rooms` belongs to. It is compared with the caller, because another user may have taken the name
+    /// since.
+    pub user: UserId,
+    pub after: Position,
+    /// The revision at which `rooms` was read.
+    pub through: Revision,
+    pub rooms: &'a [RoomId],
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FeedPage {
+    pub news: Vec<FeedEvent>,
+    pub next: Position,
+    pub more: bool,
+}
+
+struct SingleUser<'a> {
+    user: UserId,
+    rooms: &'a [RoomId],
+}
+
+impl Audience for SingleUser<'_> {
+    fn has_room(&self, room: RoomId) -> bool {
+        self.rooms.binary_search(&room).is_ok()
+    }
+
+    fn has_user(&self, user: UserId) -> bool {
+        self.user == user
+    }
+
+    fn in_room(&self, room: RoomId) -> Vec<UserId> {
+        self.has_room(room).then_some(self.user).into_iter().collect()
+    }
+}
+
+impl TypedQuery for GetFeed<'_> {
+    type Answer = FeedPage;
+
+    fn may_take_long(&self) -> bool {
+        self.through.0.saturating_sub(self.after.revision.0) > 100
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<FeedPage, Stop> {
+        let Self { after, through, .. } = *self;
+        if let Some(nothing) = check(read, system, who, self.user, after)? {
+            return Ok(nothing);
+        }
+        let single_user = SingleUser {
+            user: who.id,
+            rooms: self.rooms,
+        };
+        let page = ReadRange {
+            after,
+            through,
+            may_split_batch: true,
+        };
+        let found = steps(read, system, page, &single_user)?;
+        let JournalSteps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
+        let mut news: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
+        drop_before_join(read, who, &mut news)?;
+        Ok(FeedPage { news, next, more })
+    }
+}
+
+/// Refuses a caller without a feed, and a position from another epoch. Returns an empty page if the position is ahead
+/// of this state.
+fn check<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    system: &SystemRow,
+    who: &AuthenticatedCaller,
+    user: UserId,
+    after: Position,
+) -> Result<Option<FeedPage>, Stop> {
+    check_has_feed(read, who)?;
+    if who.id != user {
+        return Err(Refusal::NoSession.into());
+    }
+    if (after.epoch, after.space) != (system.epoch, read.space) {
+        return Err(Refusal::OtherEpoch { position: after }.into());
+    }
+    Ok((after.revision > system.revision).then_some(FeedPage {
+        news: Vec::new(),
+        next: after,
+        more: false,
+    }))
+}
+
+/// Drops room events from before the user joined, which the room's summary covers, and those of rooms that the user has
+/// left.
+fn drop_before_join<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    news: &mut Vec<FeedEvent>,
+) -> Result<(), Fatal> {
+    let mut joined: BTreeMap<RoomId, Option<Revision>> = BTreeMap::new();
+    for one in news.iter() {
+        if let Recipients::Members(room) = one.to
+            && !joined.contains_key(&room)
+        {
+            let member = read.member(room, who.id, &who.name)?;
+            joined.insert(room, member.map(|member| member.joined_rev.0));
+        }
+    }
+    news.retain(|one| match (one.to, &one.body) {
+        (Recipients::Members(room), FeedEventBody::Room { .. } | FeedEventBody::Receipt { .. }) => {
+            joined[&room].is_some_and(|joined| one.position.revision > joined)
+        }
+        _ => true,
+    });
+    Ok(())
+}
+
+/// The range of the journal that a query reads.
+struct ReadRange {
+    after: Position,
+    through: Revision,
+    /// Whether the page may end in the middle of a batch.
+    may_split_batch: bool,
+}
+
+fn steps<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    system: &SystemRow,
+    page: ReadRange,
+    audience: &dyn Audience,
+) -> Result<Option<JournalSteps>, Fatal> {
+    let ReadRange {
+        after,
+        through,
+        may_split_batch: may_cut,
+    } = page;
+    // A position's index counts events, not journal items: a batch is one journal item but many events.
+    let (from, seen) = match after.index {
+        Position::WHOLE => (after, 0),
+        seen => {
+            let before = Revision(after.revision.0.saturating_sub(1));
+            (Position::after(after.epoch, after.space, before), seen)
+        }
+    };
+    let Some(changes) = journal::after(read.view, read.space, from, CHANGES_MAX)? else {
+        return Ok(None);
+    };
+    let touched = changes.iter().flat_map(|change| &change.touched);
+    let leaving: Vec<(RoomId, UserId)> = touched
+        .filter_map(|touched| match *touched {
+            Touched::Left { room, user } => Some((room, user)),
+            _ => None,
+        })
+        .collect();
+    let now = Position::after(system.epoch, read.space, system.revision);
+    let is_cut = changes.len() >= CHANGES_MAX;
+    let mut teller = FeedBuilder {
+        read,
+        names: BTreeMap::new(),
+        joined: BTreeSet::new(),
+        may_cut,
+        event_count: 0,
+        bytes: 0,
+        stopped: None,
+    };
+    let (mut steps, mut next) = (Vec::new(), after);
+    for change in changes {
+        let rev = change.rev;
+        if rev > through {
+            break;
+        }
+        if teller.is_full() {
+            return Ok(Some(JournalSteps {
+                steps,
+                leaving,
+                next,
+                more: true,
+            }));
+        }
+        let seen = if rev == after.revision { seen } else { 0 };
+        let all: u32 = change.touched.iter().map(index_count).sum();
+        let mut first = 0;
+        for touched in change.touched {
+            let end = first + index_count(&touched);
+            if end > seen {
+                let place = |index: u32| Position {
+                    revision: rev,
+                    index: if index == all { Position::WHOLE } else { index },
+                    ..now
+                };
+                let news = teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
+                    place(first + unit)
+                })?;
+                steps.push(JournalStep { rev, touched, news });
+                if let Some(next) = teller.stopped {
+                    return Ok(Some(JournalSteps {
+                        steps,
+                        leaving,
+                        next,
+                        more: true,
+                    }));
+                }
+            }
+            first = end;
+        }
+        next = Position { revision: rev, ..now };
+    }
+    let more = is_cut && next.revision < through;
+    if !more {
+        // No other change happened up to `through`.
+        next = Position {
+            revision: through,
+            ..now
+        };
+    }
+    Ok(Some(JournalSteps {
+        steps,
+        leaving,
+        next,
+        more,
+    }))
+}
+
+/// Returns how many position indexes a journal item takes.
+pub(crate) fn index_count(touched: &Touched) -> u32 {
+    match touched {
+        Touched::Messages { first, last, .. } => u32::try_from(last.0 - first.0 + 1).expect("a batch is bounded"),
+        // One event for the room's members, and one with the user's own unread counts.
+        Touched::Receipt { .. } => 2,
+        _ => 1,
+    }
+}
+
+impl FeedEvent {
+    fn of_room(position: Position, room: RoomId, name: String, change: RoomChangeBody) -> Self {
+        Self {
+            position,
+            to: Recipients::Members(room),
+            body: FeedEventBody::Room { room: name, change },
+        }
+    }
+
+    /// Builds the event for a user who has joined a room. `None` if the user is not a member any more.
+    fn for_join<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        position: Position,
+        room: RoomId,
+        user: UserId,
+    ) -> Result<Option<Self>, Fatal> {
+        let Some(row) = read.row(at::User { user })? else {
+            return Ok(None);
+        };
+        let summary = summary(read, room, user, &row.name)?;
+        Ok(summary.map(|summary| Self {
+            position,
+            to: Recipients::User(user),
+            body: FeedEventBody::Joined {
+                user: row.name,
+                summary: Box::new(summary),
+            },
+        }))
+    }
+
+    /// Returns the approximate size in memory.
+    fn bytes(&self) -> usize {
+        let of_message = |message: &Message| {
+            message.text.as_ref().map_or(0, String::len)
+                + message.attributes.as_ref().map_or(0, String::len)
+                + message.files.0.len()
+        };
+        match &self.body {
+            FeedEventBody::Room { change, .. } => match change {
+                RoomChangeBody::Message(message)
+                | RoomChangeBody::Edited(message)
+                | RoomChangeBody::Redacted(message) => of_message(message),
+                RoomChangeBody::Room(_) | RoomChangeBody::Event(_) => 0,
+            },
+            FeedEventBody::Joined { summary, .. } => summary.last_message.as_ref().map_or(0, of_message),
+            FeedEventBody::Profile(user) => user.attributes.as_ref().map_or(0, String::len),
+            FeedEventBody::Own(_)
+            | FeedEventBody::Receipt { .. }
+            | FeedEventBody::Unread { .. }
+            | FeedEventBody::AllProfiles => 0,
+        }
+    }
+}
+
+/// The current state of a user's membership in a room.
+struct Membership {
+    room: String,
+    user: String,
+    tail: RoomTailRow,
+    row: MemberRow,
+}
+
+impl Membership {
+    /// Reads the membership. `None` if the user is not a member, or the room was deleted.
+    fn of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<Self>, Fatal> {
+        let (Some(room_row), Some(user_row)) = (read.row(at::Room { room })?, read.row(at::User { user })?) else {
+            return Ok(None);
+        };
+        let Some(row) = read.member(room, user, &user_row.name)? else {
+            return Ok(None);
+        };
+        Ok(Some(Self {
+            room: room_row.name,
+            user: user_row.name,
+            tail: read.tail(room)?,
+            row,
+        }))
+    }
+
+    fn receipt(&self, position: Position, room: RoomId) -> FeedEvent {
+        FeedEvent {
+            position,
+            to: Recipients::Members(room),
+            body: FeedEventBody::Receipt {
+                room: self.room.clone(),
+                reading: MemberReceipts::of(self.user.clone(), &self.tail, &self.row),
+            },
+        }
+    }
+
+    fn unread<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        position: Position,
+        room: RoomId,
+    ) -> Result<FeedEvent, Fatal> {
+        Ok(FeedEvent {
+            position,
+            to: Recipients::User(self.row.user),
+            body: FeedEventBody::Unread {
+                room: self.room.clone(),
+                unread: unread(read, room, &self.tail, &self.row)?,
+            },
+        })
+    }
+}
+
+struct FeedBuilder<'a, V: View + ?Sized> {
+    read: &'a Reader<'a, V>,
+    /// Cached room names. `None` for a deleted room.
+    names: BTreeMap<RoomId, Option<String>>,
+    /// Rooms that a user in the audience has joined within this page.
+    joined: BTreeSet<RoomId>,
+    may_cut: bool,
+    event_count: usize,
+    bytes: usize,
+    /// The position at which the page ends, if that is in the middle of a batch.
+    stopped: Option<Position>,
+}
+
+impl<V: View + ?Sized> FeedBuilder<'_, V> {
+    fn is_full(&self) -> bool {
+        self.event_count >= EVENTS_MAX || self.bytes >= BYTES_MAX
+    }
+
+    fn add(&mut self, news: &mut Vec<FeedEvent>, one: FeedEvent) {
+        self.event_count += 1;
+        self.bytes += one.bytes();
+        news.push(one);
+    }
+
+    fn name(&mut self, room: RoomId) -> Result<Option<String>, Fatal> {
+        if let Some(known) = self.names.get(&room) {
+            return Ok(known.clone());
+        }
+        let name = self.read.row(at::Room { room })?.map(|row| row.name);
+        self.names.insert(room, name.clone());
+        Ok(name)
+    }
+
+    /// Returns the users in the audience who share a room with `user`, including `user`.
+    fn sharing_a_room(&self, user: UserId, audience: &dyn Audience) -> Result<BTreeSet<UserId>, Fatal> {
+        let mut found: BTreeSet<UserId> = audience.has_user(user).then_some(user).into_iter().collect();
+        let range = KeyGroup::of::<at::UserRoom>(user).range(self.read.space);
+        self.read
+            .view
+            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
+                found.extend(audience.in_room(UserRoomRow::from_bytes(value)?.room));
+                Ok(())
+            })?;
+        Ok(found)
+    }
+
+    /// Returns whether members get each other's receipts as events. Large rooms would produce too many.
+    fn shares_receipts(&self, room: RoomId) -> Result<bool, Fatal> {
+        let tail = self.read.row(at::RoomTail { room })?;
+        Ok(tail.is_some_and(|tail| tail.members <= RECEIPT_BROADCAST_MEMBERS_MAX))
+    }
+
+    /// Builds the audience's events for one journal item, without the first `skip` units. `place(n)` returns the
+    /// position after `n` units.
+    fn build(
+        &mut self,
+        rev: Revision,
+        touched: Touched,
+        skip: u32,
+        audience: &dyn Audience,
+        place: impl Fn(u32) -> Position,
+    ) -> Result<Vec<FeedEvent>, Fatal> {
+        let mut news = Vec::new();
+        let has_room = |room| audience.has_room(room) || self.joined.contains(&room);
+        match touched {
+            Touched::Messages { room, first, last } if has_room(room) => {
+                let Some(name) = self.name(room)? else {
+                    return Ok(news);
+                };
+                for (unit, seq) in (skip..).zip(first.0 + u64::from(skip)..=last.0) {
+                    if self.may_cut && self.is_full() {
+                        self.stopped = Some(place(unit));
+                        break;
+                    }
+                    let seq = Seq(seq);
+                    let Some(row) = self.read.row(at::Message { room, seq })? else {
+                        continue;
+                    };
+                    let change = RoomChangeBody::Message(Box::new(row.entity(name.clone(), seq)));
+                    let room_name = name.clone();
+                    self.add(&mut news, FeedEvent::of_room(place(unit + 1), room, room_name, change));
+                }
+            }
+            Touched::Edited { room, .. }
+            | Touched::Redacted { room, .. }
+            | Touched::InRoom { room }
+            | Touched::Room { room }
+                if has_room(room) =>
+            {
+                let Some(name) = self.name(room)? else {
+                    return Ok(news);
+                };
+                if let Some(change) = feed_event_at(self.read, room, &name, rev)? {
+                    self.add(&mut news, FeedEvent::of_room(place(1), room, name, change));
+                }
+            }
+            // A very large room has no `Left` item for each member, so send one event to all of them.
+            Touched::RoomDeleted { room } if has_room(room) => {
+                if let Some(gone) = self.read.row(at::GoneRoom { room })? {
+                    let (position, to) = (place(1), Recipients::Members(room));
+                    let body = FeedEventBody::Own(PrivateEvent::Left { room: gone.name });
+                    self.add(&mut news, FeedEvent { position, to, body });
+                }
+            }
+            Touched::Joined { room, user } if audience.has_user(user) => {
+                // Skip this join if the user has left and joined again since. The later join has its own event.
+                let is_present = |member: &Membership| member.row.joined_rev.0 == rev;
+                if Membership::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
+                    && let Some(joined) = FeedEvent::for_join(self.read, place(1), room, user)?
+                {
+                    self.joined.insert(room);
+                    self.add(&mut news, joined);
+                }
+            }
+            Touched::Receipt { room, user } => {
+                let hears = audience.has_user(user);
+                let follows = has_room(room) && self.shares_receipts(room)?;
+                if !hears && !follows {
+                    return Ok(news);
+                }
+                let Some(member) = Membership::of(self.read, room, user)? else {
+                    return Ok(news);
+                };
+                if follows && skip == 0 {
+                    self.add(&mut news, member.receipt(place(1), room));
+                }
+                // If the user has joined again since, the event for that join carries the unread counts.
+                if hears && member.row.joined_rev.0 <= rev {
+                    let unread = member.unread(self.read, place(2), room)?;
+                    self.add(&mut news, unread);
+                }
+            }
+            Touched::User { user } => {
+                if let Some(row) = self.read.row(at::User { user })? {
+                    let profile = User {
+                        email: None,
+                        ..row.entity(user)
+                    };
+                    let profile = Arc::new(profile);
+                    for listener in self.sharing_a_room(user, audience)? {
+                        let (position, to) = (place(1), Recipients::User(listener));
+                        let body = FeedEventBody::Profile(Arc::clone(&profile));
+                        self.add(&mut news, FeedEvent { position, to, body });
+                    }
+                }
+            }
+            Touched::Unread { room, seq } => {
+                for user in audience.in_room(room) {
+                    if let Some(member) = Membership::of(self.read, room, user)?
+                        && ReadState::of(&member.tail, &member.row).read < seq
+                        && member.row.joined_rev.0 <= rev
+                    {
+                        let unread = member.unread(self.read, place(1), room)?;
+                        self.add(&mut news, unread);
+                    }
+                }
+            }
+            Touched::Left { user, .. }
+            | Touched::Data { user }
+            | Touched::Session { user }
+            | Touched::Invitation { user }
+                if audience.has_user(user) =>
+            {
+                let mine = |own: &PrivateEvent| match own {
+                    PrivateEvent::Left { .. } => matches!(touched, Touched::Left { .. }),
+                    PrivateEvent::Data { .. } | PrivateEvent::Blocked { .. } => matches!(touched, Touched::Data { .. }),
+                    PrivateEvent::Invitation { .. } => matches!(touched, Touched::Invitation { .. }),
+                    PrivateEvent::SessionEnded { .. } => matches!(touched, Touched::Session { .. }),
+                };
+                for own in private_events::at_revision(self.read, user, rev)?
+                    .into_iter()
+                    .filter(mine)
+                {
+                    let (position, to) = (place(0), Recipients::User(user));
+                    let body = FeedEventBody::Own(own);
+                    self.add(&mut news, FeedEvent { position, to, body });
+                }
+                // These events form one unit: a client that resumes before the last one gets all of them again.
+                if let Some(last) = news.last_mut() {
+                    last.position = place(1);
+                }
+            }
+            _ => {}
+        }
+        Ok(news)
+    }
+}

@@ -1,0 +1,299 @@
+//! Catching up after a long absence: reads only the user's changed rooms instead of the whole journal.
+
+use std::collections::BTreeMap;
+
+use super::{
+    BYTES_MAX, EVENTS_MAX, FeedEvent, FeedEventBody, FeedPage, JournalSteps, ReadRange, Recipients, SingleUser, check,
+    drop_before_join, steps,
+};
+use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, unread};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MemberRow, RoomTailRow, Row};
+use crate::engine::view::View;
+use crate::feeds::journal;
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::feeds::stream::{Item, feed_items, first_message, message_items};
+use crate::ids::{Position, Revision, RoomId, UserId};
+
+/// The number of items read from a room at a time. Most rooms have few new ones.
+const ITEMS_PER_READ: usize = 16;
+/// A bit added to the room id in a sort key, to put an event after all room events of the same change.
+const AFTER_ROOMS: u64 = 1 << 63;
+
+/// Like [`super::GetFeed`], but reads the given rooms, which have changed since `after`, instead of the journal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetFeedByRooms<'a> {
+    pub user: UserId,
+    pub after: Position,
+    /// The revision at which `rooms` was read.
+    pub through: Revision,
+    pub rooms: &'a [RoomId],
+}
+
+impl TypedQuery for GetFeedByRooms<'_> {
+    type Answer = FeedPage;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<FeedPage, Stop> {
+        let Self { after, through, .. } = *self;
+        if let Some(nothing) = check(read, system, who, self.user, after)? {
+            return Ok(nothing);
+        }
+        if journal::start(read.view, read.space)?.is_none_or(|start| after.revision < start) {
+            return Err(Refusal::PositionGone { position: after }.into());
+        }
+        let now = Position::after(system.epoch, read.space, system.revision);
+        let mut merge = Merge {
+            events: BTreeMap::new(),
+            bytes: 0,
+            through,
+        };
+        merge.add_private(read, who, after)?;
+        let news = FeedEvent {
+            position: after,
+            to: Recipients::User(who.id),
+            body: FeedEventBody::AllProfiles,
+        };
+        merge.add((Revision(after.revision.0 + 1), 0, 0), news);
+        for room in self.rooms {
+            merge.add_room(read, who, *room, after, now)?;
+        }
+        // Finishing a change that the client has partly seen also counts as progress.
+        let is_more = merge.through > after.revision || merge.through == through || after.index != Position::WHOLE;
+        if merge.through >= after.revision && is_more {
+            return Ok(merge.into_page(through, now));
+        }
+        // The next change alone exceeds a page. Read it from the journal, which can split it.
+        let next = Revision(merge.through.0 + 1);
+        let single_user = SingleUser {
+            user: who.id,
+            rooms: self.rooms,
+        };
+        let before = Position {
+            revision: merge.through,
+            ..now
+        };
+        let page = ReadRange {
+            after: if after.revision < next { before } else { after },
+            through: next,
+            may_split_batch: true,
+        };
+        let found = steps(read, system, page, &single_user)?;
+        let JournalSteps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
+        let mut news: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
+        drop_before_join(read, who, &mut news)?;
+        Ok(FeedPage {
+            news,
+            next,
+            more: next.revision < through || next.index != Position::WHOLE,
+        })
+    }
+}
+
+/// Collects the earliest events of all rooms, in order.
+struct Merge {
+    /// Keyed by revision, room, and index within the change. Private events come last in their change.
+    events: BTreeMap<(Revision, u64, u32), FeedEvent>,
+    bytes: usize,
+    /// The last revision whose events are all in `kept`.
+    through: Revision,
+}
+
+impl Merge {
+    /// Adds an event. While the page is over its limits, drops all events of the latest change.
+    fn add(&mut self, key: (Revision, u64, u32), news: FeedEvent) {
+        if key.0 > self.through {
+            return;
+        }
+        self.bytes += news.bytes();
+        self.events.insert(key, news);
+        while self.events.len() > EVENTS_MAX || (self.bytes > BYTES_MAX && self.events.len() > 1) {
+            let Some(((last, ..), _)) = self.events.last_key_value() else {
+                return;
+            };
+            let last = *last;
+            for (_, gone) in self.events.split_off(&(last, 0, 0)) {
+                self.bytes -= gone.bytes();
+            }
+            self.through = Revision(last.0 - 1);
+        }
+    }
+
+    fn add_private<V: View + ?Sized>(
+        &mut self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        after: Position,
+    ) -> Result<(), Fatal> {
+        let from = match after.index {
+            Position::WHOLE => Revision(after.revision.0 + 1),
+            _ => after.revision,
+        };
+        for (mark, own) in private_events::since(read, who.id, from, EVENTS_MAX + 1)? {
+            let news = FeedEvent {
+                position: after,
+                to: Recipients::User(who.id),
+                body: FeedEventBody::Own(own),
+            };
+            self.add((mark.rev, u64::MAX, mark.index), news);
+        }
+        Ok(())
+    }
+
+    fn add_room<V: View + ?Sized>(
+        &mut self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        room: RoomId,
+        after: Position,
+        now: Position,
+    ) -> Result<(), Fatal> {
+        let Some(row) = read.row(at::Room { room })? else {
+            if let Some(gone) = read.row(at::GoneRoom { room })?
+                && gone.rev > after.revision
+            {
+                let news = FeedEvent {
+                    position: after,
+                    to: Recipients::Members(room),
+                    body: FeedEventBody::Own(PrivateEvent::Left { room: gone.name }),
+                };
+                self.add((gone.rev, room.0, 0), news);
+            }
+            return Ok(());
+        };
+        let Some(member) = read.member(room, who.id, &who.name)? else {
+            return Ok(());
+        };
+        let joined = member.joined_rev.0;
+        let mut after = after;
+        if joined > after.revision {
+            after = Position {
+                revision: joined,
+                ..now
+            };
+            if let Some(news) = FeedEvent::for_join(read, after, room, who.id)? {
+                self.add((joined, room.0, 0), news);
+            }
+        }
+        let tail = read.tail(room)?;
+        if tail.feed_rev.0 > after.revision {
+            self.add_receipts(read, (room, &row.name, &tail), &member, after)?;
+        }
+        let mut seq = first_message(read, room, &tail, after)?;
+        loop {
+            let items = message_items(read, room, &row.name, &tail, seq, ITEMS_PER_READ)?;
+            seq.0 += items.len() as u64;
+            if !self.add_items(room, &row.name, items, after) {
+                break;
+            }
+        }
+        loop {
+            let items = feed_items(read, room, &row.name, after, ITEMS_PER_READ)?;
+            if let Some(last) = items.last() {
+                after = Position {
+                    revision: last.rev,
+                    ..now
+                };
+            }
+            if !self.add_items(room, &row.name, items, after) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Adds the user's unread counts, and the members' receipts that have changed since `after`.
+    fn add_receipts<V: View + ?Sized>(
+        &mut self,
+        read: &Reader<'_, V>,
+        (room, name, tail): (RoomId, &str, &RoomTailRow),
+        member: &MemberRow,
+        after: Position,
+    ) -> Result<(), Fatal> {
+        let place = AFTER_ROOMS | room.0;
+        let news = |to, body| FeedEvent {
+            position: after,
+            to,
+            body,
+        };
+        let body = FeedEventBody::Unread {
+            room: name.to_owned(),
+            unread: unread(read, room, tail, member)?,
+        };
+        self.add((tail.feed_rev.0, place, 0), news(Recipients::User(member.user), body));
+        if tail.members > RECEIPT_BROADCAST_MEMBERS_MAX {
+            return Ok(());
+        }
+        let range = KeyGroup::of::<at::Member>(room).range(read.space);
+        for (n, (key, value)) in (1..).zip(read.view.scan(&range.start, &range.end, false, usize::MAX)?) {
+            let (at::Member { user, .. }, row) = (RowKey::decode(&key)?, MemberRow::from_bytes(&value)?);
+            if row.receipt_rev.0 > after.revision {
+                let body = FeedEventBody::Receipt {
+                    room: name.to_owned(),
+                    reading: MemberReceipts::of(user.to_owned(), tail, &row),
+                };
+                self.add((row.receipt_rev.0, place, n), news(Recipients::Members(room), body));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a room's items. Returns false if the room has no further items that would fit the page.
+    fn add_items(&mut self, room: RoomId, name: &str, items: Vec<Item>, after: Position) -> bool {
+        let is_last = items.len() < ITEMS_PER_READ;
+        let mut has_more = !is_last;
+        for Item { rev, index, body } in items {
+            has_more &= rev <= self.through;
+            self.add(
+                (rev, room.0, index),
+                FeedEvent::of_room(after, room, name.to_owned(), body),
+            );
+        }
+        has_more
+    }
+
+    fn into_page(self, through: Revision, now: Position) -> FeedPage {
+        let Self {
+            events: kept,
+            through: complete,
+            ..
+        } = self;
+        let keys: Vec<_> = kept.keys().copied().collect();
+        let places = keys.iter().enumerate().map(|(n, (rev, room, index))| {
+            let is_last = keys.get(n + 1).is_none_or(|(next, ..)| next != rev);
+            let is_batch = keys.get(n + 1).is_some_and(|(_, next, _)| next == room);
+            match (is_last, is_batch) {
+                (true, _) => Position { revision: *rev, ..now },
+                (false, true) if *room < AFTER_ROOMS => Position {
+                    revision: *rev,
+                    index: index + 1,
+                    ..now
+                },
+                // A client that resumes inside this change gets the whole change again.
+                _ => Position {
+                    revision: Revision(rev.0 - 1),
+                    ..now
+                },
+            }
+        });
+        let news = places.collect::<Vec<_>>().into_iter().zip(kept.into_values());
+        FeedPage {
+            news: news.map(|(position, news)| FeedEvent { position, ..news }).collect(),
+            next: Position {
+                revision: complete,
+                ..now
+            },
+            more: complete < through,
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! Removing users and messages from rooms: bans, reports, bulk redactions and retention limits.
+
+pub mod bans;
+pub mod bulk_redactions;
+pub mod reports;
+pub mod retention;

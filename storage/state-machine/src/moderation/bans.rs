@@ -1,0 +1,230 @@
+//! Bans. A banned user can neither read a room nor write to it, even if the room is public.
+//!
+//! The room's name row, which every request reads anyway, has a flag for bans. Rooms without bans therefore need no
+//! extra lookup.
+
+use bincode::{Decode, Encode};
+
+use crate::chat::{invitations, members};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::codec::Since;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{RoomNameRow, Row};
+use crate::engine::version::MODERATION;
+use crate::engine::view::View;
+use crate::entity::{Role, RoomKind};
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{self, PrivateEvent};
+use crate::ids::{Revision, UserId};
+use crate::{fields, names};
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BanRow {
+    by: String,
+    reason: Option<String>,
+    at_ms: u64,
+    /// The end of the ban on the wall clock, for display only.
+    until_ms: Option<u64>,
+    /// The end of the ban on the replicated clock.
+    expires_ms: Option<u64>,
+    rev: Revision,
+}
+
+/// Bans a user from a room, or lifts the ban. Owners and moderators may ban non-members and plain members. A banned
+/// member is removed from the room.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BanUser {
+    pub room: String,
+    pub user: String,
+    /// The ban to set. `None` lifts the ban.
+    pub ban: Option<NewBan>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub struct NewBan {
+    /// The end of the ban on the wall clock. `None` for a permanent ban.
+    pub until_ms: Option<u64>,
+    pub reason: Option<String>,
+}
+
+impl Rules for BanUser {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("user", &self.user)?;
+        let Some(ban) = &self.ban else { return Ok(()) };
+        fields::optional(&ban.reason, fields::reason)?;
+        ban.until_ms.map_or(Ok(()), fields::sent_at_ms)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let Self {
+            room: room_name,
+            user,
+            ban,
+        } = self;
+        let read = context.read();
+        let found = read.require_room(&room_name)?;
+        let room = found.room;
+        let ResolvedUser { id: user, name, .. } = read.require_user(&user)?;
+        let member = read.member(room, user, &name)?;
+        let place = at::Ban { room, user };
+        let now = read.row(place)?;
+        RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_ban(member.map(|member| member.role))?;
+        if ban.is_none() && now.is_none() {
+            return Err(Refusal::NotBanned {
+                user: name,
+                room: room_name,
+            }
+            .into());
+        }
+        context.check_conditions(now.as_ref().map(|ban| ban.rev))?;
+        if ban
+            .as_ref()
+            .and_then(|ban| ban.until_ms)
+            .is_some_and(|until| until <= context.wall_ms)
+        {
+            return Err(Refusal::BanEndsInPast.into());
+        }
+        if found.kind == RoomKind::Direct {
+            return Err(Refusal::FixedMembers { room: room_name }.into());
+        }
+        let is_banned = ban.is_some();
+        match ban {
+            None => context.delete(place),
+            Some(NewBan { until_ms, reason }) => {
+                let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
+                let row = BanRow {
+                    by: context.caller.name.clone(),
+                    reason,
+                    at_ms: context.wall_ms,
+                    until_ms,
+                    expires_ms: left_ms.map(|left| context.now_ms().saturating_add(left)),
+                    rev: context.rev,
+                };
+                context.put(place, &row);
+                if !found.has_bans.0 {
+                    let has_bans = Since(true);
+                    context.put(at::RoomName { name: &room_name }, &RoomNameRow { has_bans, ..found });
+                }
+                invitations::delete(context, (room, &room_name), user)?;
+            }
+        }
+        if member.is_some() && is_banned {
+            members::end_membership(context, room, &room_name, &name, false)?;
+            context.delete(at::UserRoom { user, room: &room_name });
+            private_events::record(context, user, PrivateEvent::Left { room: room_name })?;
+            context.touch(Touched::Left { room, user });
+        }
+        let banned = is_banned;
+        context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Refuses the caller if they are banned from the room at `who.now_ms` on the replicated clock.
+pub(crate) fn check<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
+    if !room.has_bans.0 || who.is_admin() {
+        return Ok(());
+    }
+    match read.row(at::Ban {
+        room: room.room,
+        user: who.id,
+    })? {
+        Some(ban) if ban.expires_ms.is_none_or(|at| at > who.now_ms) => Err(Refusal::Banned {
+            room: name.to_owned(),
+            reason: ban.reason,
+        }
+        .into()),
+        _ => Ok(()),
+    }
+}
+
+/// Refuses to add or invite `user` if they are banned from the room.
+pub(crate) fn check_target<V: View>(
+    context: &Context<'_, V>,
+    room_name: &str,
+    room: &RoomNameRow,
+    user: &ResolvedUser,
+) -> Result<(), Stop> {
+    let who = AuthenticatedCaller {
+        now_ms: context.now_ms(),
+        ..AuthenticatedCaller::new(user.id, user.name.clone())
+    };
+    match check(&context.read(), &who, room_name, room) {
+        Err(Stop::Refused(Refusal::Banned { room, .. })) => {
+            let user = user.name.clone();
+            Err(Refusal::IsBanned { user, room }.into())
+        }
+        other => other,
+    }
+}
+
+/// Lists a room's bans, ordered by user id. For owners and moderators.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListBans {
+    pub room: String,
+    pub after: Option<UserId>,
+    pub limit: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ban {
+    pub id: UserId,
+    pub user: String,
+    pub by: String,
+    pub reason: Option<String>,
+    pub at_ms: u64,
+    pub until_ms: Option<u64>,
+}
+
+impl TypedQuery for ListBans {
+    type Answer = ListPage<Ban, UserId>;
+
+    /// The scan may have to skip many expired bans and bans of deleted users.
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(&self.room)?;
+        let room = found.room;
+        RoomAccess::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member))?;
+        let after = self.after.map(|user| at::Ban { room, user }.encode(read.space));
+        let ban = |key: &[u8], value: &[u8]| {
+            let (id, row) = (at::Ban::decode(key)?.user, BanRow::from_bytes(value)?);
+            let is_over = row.expires_ms.is_some_and(|at| at <= who.now_ms);
+            let user = read.row(at::User { user: id })?.filter(|_| !is_over);
+            Ok::<_, Fatal>(user.map(|user| Ban {
+                id,
+                user: user.name,
+                by: row.by,
+                reason: row.reason,
+                at_ms: row.at_ms,
+                until_ms: row.until_ms,
+            }))
+        };
+        let group = KeyGroup::of::<at::Ban>(room);
+        Ok(list(read, group, after, self.limit, ban, |last| last.id)?)
+    }
+}

@@ -1,0 +1,294 @@
+//! Bulk redaction of all messages that one user has sent to a room.
+//!
+//! There may be many messages, so the request is stored as a task, and the leader redacts them one by one
+//! ([`crate::RedactMessage`]). A new leader continues where the previous one stopped.
+
+use bincode::{Decode, Encode};
+
+use crate::chat::history::visit_messages;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules, Swept};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::MODERATION;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+use crate::names;
+
+/// The maximum number of bulk redactions stored per room. A new one replaces the oldest finished one, or is refused if
+/// all are still running.
+pub const PURGES_MAX: usize = 20;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PurgeRow {
+    sender: UserId,
+    by: String,
+    at_ms: u64,
+    /// The next seq to check. The range stops before `end`.
+    next: Seq,
+    end: Seq,
+    redacted: u64,
+}
+
+/// Marks an unfinished bulk redaction, so that the leader can find it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct PendingPurgeRow {}
+
+/// The user whose messages are redacted.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum Sender {
+    Name(String),
+    /// A user id, which also works for a deleted user.
+    Id(UserId),
+}
+
+/// Starts redacting all messages that a user has sent to a room so far. Owners and moderators may do this for any user,
+/// others only for themselves.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RedactAllOf {
+    pub room: String,
+    pub sender: Sender,
+    /// Redact only messages after this seq.
+    pub after: Option<Seq>,
+    /// Redact only messages before this seq.
+    pub before: Option<Seq>,
+}
+
+impl Rules for RedactAllOf {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        match &self.sender {
+            Sender::Name(name) => names::check("sender", name),
+            Sender::Id(_) => Ok(()),
+        }
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let read = context.read();
+        let found = read.require_room(&self.room)?;
+        let room = found.room;
+        let sender = match self.sender {
+            Sender::Id(id) => Ok(id),
+            Sender::Name(name) => match read.user_named(&name)? {
+                Some(named) => Ok(named.id),
+                None if name == names::ROOT => Ok(UserId::ROOT),
+                None => Err(Refusal::UnknownSender { user: name }),
+            },
+        };
+        let own = sender.as_ref().is_ok_and(|sender| *sender == context.caller.id);
+        RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_redact(own)?;
+        context.check_conditions(Some(read.tail(room)?.rev))?;
+        let sender = sender?;
+        let range = KeyGroup::of::<at::Purge>(room).range(context.space);
+        let before = context.state.scan(&range.start, &range.end, false, PURGES_MAX)?;
+        if before.len() == PURGES_MAX {
+            let mut done = None;
+            for (key, value) in &before {
+                if PurgeRow::from_bytes(value).map_err(Fatal::from)?.is_done() {
+                    done = Some(at::Purge::decode(key)?);
+                    break;
+                }
+            }
+            let Some(done) = done else {
+                let redactions_max = PURGES_MAX as u64;
+                return Err(Refusal::TooManyRedactions { redactions_max }.into());
+            };
+            context.delete(done);
+        }
+        let tail = context.read().tail(room)?;
+        let next = self.after.map_or(Seq(0), |seq| Seq(seq.0.saturating_add(1)));
+        let end = Seq(tail.last_seq.0 + 1);
+        let row = PurgeRow {
+            sender,
+            by: context.caller.name.clone(),
+            at_ms: context.wall_ms,
+            next: next.max(tail.first_seq),
+            end: self.before.map_or(end, |before| before.min(end)),
+            redacted: 0,
+        };
+        let began = context.rev;
+        context.put(at::Purge { room, began }, &row);
+        if !row.is_done() {
+            context.put(at::Purging { room, began }, &PendingPurgeRow {});
+        }
+        context.touch(Touched::InRoom { room });
+        Ok(Applied::new(Changed))
+    }
+}
+
+impl PurgeRow {
+    fn is_done(&self) -> bool {
+        self.next >= self.end
+    }
+}
+
+/// The next step of an unfinished bulk redaction.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RedactionStep {
+    pub room: RoomId,
+    pub began: Revision,
+    pub room_name: String,
+    /// The messages to redact.
+    pub messages: Vec<Seq>,
+    /// The seq at which to continue after this step.
+    pub next: Seq,
+}
+
+/// Returns the next step of an unfinished bulk redaction, if there is one. Checks at most `messages` messages.
+pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Option<RedactionStep>, Fatal> {
+    let read = Reader { view, space };
+    let range = KeyGroup::all::<at::Purging>().range(space);
+    let Some((key, _)) = view.scan(&range.start, &range.end, false, 1)?.pop() else {
+        return Ok(None);
+    };
+    let at::Purging { room, began } = RowKey::decode(&key)?;
+    let (Some(row), Some(purge)) = (read.row(at::Room { room })?, read.row(at::Purge { room, began })?) else {
+        // The room was deleted. An empty last step lets the leader finish the task.
+        return Ok(Some(RedactionStep {
+            room,
+            began,
+            room_name: String::new(),
+            messages: Vec::new(),
+            next: Seq(u64::MAX),
+        }));
+    };
+    let next = purge.next.max(read.tail(room)?.first_seq);
+    let mut found = Vec::new();
+    let end = Seq(next.0.saturating_add(messages as u64)).min(purge.end);
+    let count = end.0.saturating_sub(next.0) as usize;
+    visit_messages(view, space, room, next, count, &mut |seq, message| {
+        if message.sender == purge.sender && message.redacted_at_ms.is_none() {
+            found.push(seq);
+        }
+        Ok(())
+    })?;
+    Ok(Some(RedactionStep {
+        room,
+        began,
+        room_name: row.name,
+        messages: found,
+        next: end.max(next),
+    }))
+}
+
+/// Records the progress of a bulk redaction. Root only: the leader proposes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AdvanceRedactions {
+    pub room: RoomId,
+    pub began: Revision,
+    pub next: Seq,
+    /// The number of messages redacted in this step.
+    pub redacted: u64,
+}
+
+impl Rules for AdvanceRedactions {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::AdvanceRedactions.into());
+        }
+        context.check_conditions(None)?;
+        let Self {
+            room,
+            began,
+            next,
+            redacted,
+        } = self;
+        let mut is_done = true;
+        if let Some(mut row) = context.read().row(at::Purge { room, began })? {
+            // A proposal that timed out may have been applied anyway. Do not count its retry twice.
+            if next > row.next {
+                row.next = next;
+                row.redacted += redacted;
+                context.put_invisible(at::Purge { room, began }, &row);
+            }
+            is_done = row.is_done();
+        }
+        if is_done {
+            context.state.delete(at::Purging { room, began }.encode(context.space));
+        }
+        Ok(Applied::new(Swept { more: !is_done }))
+    }
+}
+
+/// Lists the running and finished bulk redactions of a room. Owners and moderators see all of them, others only those
+/// of their own messages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListRedactions {
+    pub room: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Redactions {
+    pub began: Revision,
+    pub sender_id: UserId,
+    /// The sender's name. `None` if the user was deleted.
+    pub sender: Option<String>,
+    pub by: String,
+    pub at_ms: u64,
+    pub redacted: u64,
+    pub is_done: bool,
+}
+
+impl TypedQuery for ListRedactions {
+    type Answer = Vec<Redactions>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Redactions>, Stop> {
+        let found = read.require_room(&self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let moderates = RoomAccess::of(read, who, &self.room, &found)?
+            .check_redact(false)
+            .is_ok();
+        let range = KeyGroup::of::<at::Purge>(found.room).range(read.space);
+        let rows = read.view.scan(&range.start, &range.end, false, PURGES_MAX)?;
+        let mut shown = Vec::new();
+        for (key, value) in rows {
+            let row = PurgeRow::from_bytes(&value).map_err(Fatal::from)?;
+            if !moderates && row.sender != who.id {
+                continue;
+            }
+            let user = read.row(at::User { user: row.sender })?;
+            shown.push(Redactions {
+                began: at::Purge::decode(&key)?.began,
+                sender_id: row.sender,
+                sender: user.map(|user| user.name),
+                redacted: row.redacted,
+                is_done: row.is_done(),
+                by: row.by,
+                at_ms: row.at_ms,
+            });
+        }
+        if shown.is_empty() && !moderates {
+            let (rule, room) = (crate::engine::refusal::RoomAction::Redact, self.room.clone());
+            return Err(Refusal::NotAllowed { rule, room }.into());
+        }
+        Ok(shown)
+    }
+}

@@ -1,0 +1,306 @@
+//! Retention: removes the oldest messages of rooms that have an age or count limit.
+//!
+//! The leader finds the rooms that exceed their limit and proposes [`TrimRoom`]. Apply decides which messages to
+//! remove. A message's age is measured on the replicated clock, from the change that created it. One row per hour maps
+//! times to revisions.
+
+use std::collections::BTreeSet;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::users::patch;
+use crate::chat::files;
+use crate::chat::history::search;
+use crate::chat::mentions;
+use crate::chat::threads::ThreadRow;
+use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::command::Patch;
+use crate::engine::keys::{self, KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{FeedRow, MessageRow, RoomTailRow, Row};
+use crate::engine::version::MODERATION;
+use crate::engine::view::View;
+use crate::entity::Retention;
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, Seq, SpaceId};
+
+const HOUR_MS: u64 = 3_600_000;
+/// A hundred years.
+const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
+/// The maximum number of messages that one command removes.
+const TRIMMED_MAX: u64 = 1000;
+/// The maximum number of feed events that one command checks for removal. Further events about removed messages stay
+/// stored, but are not delivered.
+const EVENTS_REMOVED_MAX: usize = 10_000;
+
+/// Marks a room that has a retention limit, so that the leader need not check all rooms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct RetentionIndexRow {}
+
+/// The last revision before the first change in an hour of the replicated clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct HourRow {
+    after: Revision,
+}
+
+/// A change to a room's retention settings.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub struct RetentionPatch {
+    pub age_ms: Patch<u64>,
+    pub messages: Patch<u64>,
+}
+
+impl RetentionPatch {
+    /// Applies the patch to `before`. Returns `None` if no limit remains.
+    pub(crate) fn apply_to(self, before: Option<Retention>) -> Option<Retention> {
+        let mut retention = before.unwrap_or_default();
+        patch(&mut retention.age_ms, self.age_ms);
+        patch(&mut retention.messages, self.messages);
+        Some(retention).filter(|retention| *retention != Retention::default())
+    }
+}
+
+pub fn check(retention: &RetentionPatch) -> Result<(), Rejection> {
+    let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
+    match (&retention.age_ms, &retention.messages) {
+        (Patch::Keep, Patch::Keep) => bad("retention must set age_ms, messages or both; null removes it".to_owned()),
+        (Patch::Set(age), _) if !(HOUR_MS..=AGE_MS_MAX).contains(age) => bad(format!(
+            "retention: age_ms must be between {HOUR_MS} (an hour) and {AGE_MS_MAX}"
+        )),
+        (_, Patch::Set(0)) => bad("retention: messages must be at least 1".to_owned()),
+        _ => Ok(()),
+    }
+}
+
+/// Adds the room to the index of rooms with a retention limit, or removes it.
+pub(crate) fn update_index<V: View>(context: &mut Context<'_, V>, room: RoomId, retention: Option<Retention>) {
+    match retention {
+        Some(_) => context.put(at::Forgetful { room }, &RetentionIndexRow {}),
+        None => context.delete(at::Forgetful { room }),
+    }
+}
+
+/// Writes an `HourRow` if this change is the first in its hour. `was_ms` is the time of the previous change.
+pub(crate) fn record_hour<V: View>(
+    state: &mut crate::engine::view::Overlay<V>,
+    space: SpaceId,
+    was_ms: u64,
+    now_ms: u64,
+    after: Revision,
+) {
+    let hour = now_ms / HOUR_MS;
+    if hour > was_ms / HOUR_MS {
+        state.put(at::Hour { hour }.encode(space), HourRow { after }.to_bytes());
+    }
+}
+
+/// Returns the last revision before the hour that contains `time_ms`. Returns 0 if that hour is earlier than the first
+/// recorded one.
+fn older_than<V: View + ?Sized>(read: &Reader<'_, V>, time_ms: u64) -> Result<Revision, Fatal> {
+    let (hour, place) = (time_ms / HOUR_MS, |hour| at::Hour { hour }.encode(read.space));
+    if read.view.scan(&place(0), &place(hour + 1), false, 1)?.is_empty() {
+        return Ok(Revision(0));
+    }
+    match read.view.scan(&place(hour), &place(u64::MAX), false, 1)?.pop() {
+        Some((_, value)) => Ok(HourRow::from_bytes(&value)?.after),
+        // Nothing has changed since that hour began, so every revision is older.
+        None => Ok(Revision(u64::MAX)),
+    }
+}
+
+/// Returns the seq of the first message that the retention settings keep.
+fn first_kept<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    retention: Retention,
+    now_ms: u64,
+) -> Result<Seq, Fatal> {
+    let mut first = tail.first_seq;
+    if let Some(messages) = retention.messages {
+        let overdue = Seq((tail.last_seq.0 + 1).saturating_sub(messages));
+        // Allow some excess, so that a busy room is not trimmed after every message.
+        let spare = (messages / 10).min(TRIMMED_MAX);
+        if overdue.0 > first.0 + spare {
+            first = overdue;
+        }
+    }
+    if let Some(age_ms) = retention.age_ms {
+        let old = older_than(read, now_ms.saturating_sub(age_ms))?;
+        if old > Revision(0) {
+            first = first.max(search(read, room, tail, |head| head.created_rev > old)?);
+        }
+    }
+    batch_start(read, room, tail, first)
+}
+
+/// Returns the first seq of the batch that contains `seq`. Batches are only removed whole, because positions count from
+/// the start of a batch.
+fn batch_start<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    seq: Seq,
+) -> Result<Seq, Fatal> {
+    match read.row(at::Message { room, seq })? {
+        Some(row) => search(read, room, tail, |head| head.created_rev >= row.head.created_rev),
+        None => Ok(seq),
+    }
+}
+
+/// Checks up to `limit` rooms with a retention limit, starting after the room `after`. Returns those that need
+/// trimming, and the last room checked if more may follow.
+pub fn rooms_to_trim<V: View + ?Sized>(
+    view: &V,
+    space: SpaceId,
+    now_ms: u64,
+    after: Option<RoomId>,
+    limit: usize,
+) -> Result<(Vec<RoomId>, Option<RoomId>), Fatal> {
+    let read = Reader { view, space };
+    let range = KeyGroup::all::<at::Forgetful>().range(space);
+    let from = match after {
+        Some(RoomId(last)) => at::Forgetful { room: RoomId(last + 1) }.encode(space),
+        None => range.start,
+    };
+    let rows = view.scan(&from, &range.end, false, limit)?;
+    let (mut found, mut last) = (Vec::new(), None);
+    for (key, _) in &rows {
+        let room = at::Forgetful::decode(key)?.room;
+        last = Some(room);
+        let Some(retention) = read.row(at::Room { room })?.and_then(|row| row.retention.0) else {
+            continue;
+        };
+        let tail = read.tail(room)?;
+        if first_kept(&read, room, &tail, retention, now_ms)? > tail.first_seq {
+            found.push(room);
+        }
+    }
+    Ok((found, last.filter(|_| rows.len() == limit)))
+}
+
+/// Removes a bounded number of the messages that exceed a room's retention limit. Root only: the leader proposes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct TrimRoom {
+    pub room: RoomId,
+}
+
+impl Rules for TrimRoom {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::TrimRoom.into());
+        }
+        context.check_conditions(None)?;
+        let (read, room) = (context.read(), self.room);
+        let nothing = Applied::new(Swept { more: false });
+        let Some(retention) = read.row(at::Room { room })?.and_then(|row| row.retention.0) else {
+            return Ok(nothing);
+        };
+        let mut tail = read.tail(room)?;
+        let end = first_kept(&read, room, &tail, retention, context.now_ms())?;
+        let first = tail.first_seq;
+        if end <= first {
+            return Ok(nothing);
+        }
+        // This makes progress, because no batch is longer than `TRIMMED_MAX`.
+        let to = batch_start(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
+        let last = remove_messages(context, room, first, to)?;
+        tail.first_seq = to;
+        tail.removed_count = last.count;
+        tail.rev = context.rev;
+        context.put(at::RoomTail { room }, &tail);
+        let more = first_kept(&context.read(), room, &tail, retention, context.now_ms())? > to;
+        if !more {
+            context.emit_and_record(room, EventBody::Room)?;
+        }
+        // Only the last step sends new unread counts to the members. Seq 0 affects nobody.
+        let seq = if more { Seq(0) } else { to };
+        context.touch(Touched::Unread { room, seq });
+        Ok(Applied::new(Swept { more }))
+    }
+}
+
+/// Removes the messages from `first` up to but excluding `to`, with all their related rows. Returns the last of them.
+fn remove_messages<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    first: Seq,
+    to: Seq,
+) -> Result<MessageRow, Fatal> {
+    let place = |seq| at::Message { room, seq }.encode(context.space);
+    let rows = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
+    let (mut last, mut first_rev) = (None, None);
+    for (key, value) in rows {
+        let seq = at::Message::decode(&key)?.seq;
+        let row = MessageRow::from_bytes(&value)?;
+        if let Some(client_id) = &row.client_id {
+            let sender = row.sender;
+            context.delete(at::ClientId {
+                room,
+                sender,
+                client_id,
+            });
+        }
+        let thread = row.thread.0;
+        for user in mentions::mentioned_users(&context.read(), row.mentions.0.as_deref())? {
+            mentions::delete(context, mentions::MessageLocation { room, thread, seq }, user);
+        }
+        files::remove_references(context, room, &row.files.0)?;
+        first_rev.get_or_insert(row.head.created_rev);
+        last = Some(row);
+    }
+    // The index of threads is keyed by the last reply, which may lie outside the removed range.
+    let place = |seq| at::Thread { room, seq }.encode(context.space);
+    let threads = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
+    let last_answers: BTreeSet<Seq> = threads
+        .iter()
+        .map(|(_, value)| Ok(ThreadRow::from_bytes(value)?.last_seq()))
+        .collect::<Result<_, Fatal>>()?;
+    for seq in last_answers {
+        context.delete(at::LastAnswer { room, seq });
+    }
+    for range in keys::of_messages(context.space, room, first, to) {
+        if !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
+            context.delete_keys(range);
+        }
+    }
+    let missing = || Fatal::Corrupt(format!("messages {first} to {to} of room {room} are missing"));
+    let (last, first_rev) = last.zip(first_rev).ok_or_else(missing)?;
+    let next = context.read().row(at::Message { room, seq: to })?;
+    let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
+    remove_events(context, room, first_rev, next_rev)?;
+    Ok(last)
+}
+
+/// Removes the feed events about messages in the revisions `from..to`. They precede the first message that is kept, so
+/// all of them refer to removed messages.
+fn remove_events<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    from: Revision,
+    to: Revision,
+) -> Result<(), Fatal> {
+    let place = |rev| at::Feed { room, rev, index: 0 }.encode(context.space);
+    let rows = context
+        .state
+        .scan(&place(from), &place(to), false, EVENTS_REMOVED_MAX)?;
+    for (key, value) in rows {
+        if FeedRow::from_bytes(&value)?.body.seq().is_some() {
+            context.delete(at::Feed::decode(&key)?);
+        }
+    }
+    Ok(())
+}
