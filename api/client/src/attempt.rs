@@ -1,7 +1,7 @@
 //! The retry loop behind every call. It chooses a node, sends the request and classifies the response, until the call
 //! has a final result or its deadline passes.
 
-mod ending;
+mod final_error;
 mod limits;
 mod one_node;
 mod request;
@@ -18,7 +18,7 @@ use crate::error::Error;
 use crate::route::{Choice, Hints, backoff};
 use crate::tls;
 use crate::wire::{Cluster, Problem};
-use ending::{LastFailures, error_after_refusal, give_up};
+use final_error::{LastFailures, error_after_refusal, give_up};
 pub(crate) use limits::Limits;
 pub(crate) use request::Request;
 

@@ -1,8 +1,8 @@
 //! TLS for `https://` endpoints: the trusted certificate authorities ([`Trust`]), and readable messages for failed
 //! handshakes ([`explain`]). Nodes also use this module to read certificates and keys ([`pem`]).
 
+mod explain;
 pub mod pem;
-mod words;
 
 use std::fmt;
 use std::io;
@@ -20,8 +20,8 @@ use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
 use crate::error::Error;
-pub use words::explain;
-pub(crate) use words::is_untrusted;
+pub use explain::explain;
+pub(crate) use explain::is_untrusted;
 
 /// The ALPN name of HTTP/1.1. With one request per connection at a time, a request that hangs cannot block others.
 pub const HTTP1: &[u8] = b"http/1.1";
@@ -96,7 +96,7 @@ impl Trust {
 }
 
 fn invalid(error: rustls::Error) -> Error {
-    Error::Invalid(words::describe(&error))
+    Error::Invalid(explain::describe(&error))
 }
 
 /// Returns the cryptography provider that all of Quorate uses.

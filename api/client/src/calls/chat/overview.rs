@@ -77,7 +77,7 @@ pub struct Sync {
 impl Client {
     /// Returns one page of the caller's rooms, most recently active first, each with its last message.
     pub async fn overview(&self, limit: u32, cursor: Option<&str>) -> Result<Overview, Error> {
-        self.read(super::list(path(&["overview"])?, limit, cursor)).await
+        self.read(crate::calls::list(path(&["overview"])?, limit, cursor)).await
     }
 
     /// Returns an overview that contains only this room.

@@ -4,7 +4,7 @@ use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::json;
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

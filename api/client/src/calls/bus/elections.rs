@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::json;
 use crate::attempt::decode;
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::json;
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::json;
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

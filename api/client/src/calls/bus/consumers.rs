@@ -6,8 +6,9 @@ use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{BusChange, json, list};
+use super::BusChange;
 use crate::attempt::{Request, decode};
+use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

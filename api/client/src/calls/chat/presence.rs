@@ -4,8 +4,8 @@ use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::json;
 use crate::attempt::Request;
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};

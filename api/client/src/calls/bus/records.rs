@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::json;
 use crate::attempt::{Request, decode};
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};

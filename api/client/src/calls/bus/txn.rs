@@ -6,7 +6,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-use super::json;
+use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

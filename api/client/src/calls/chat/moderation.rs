@@ -4,7 +4,7 @@ use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{json, list};
+use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

@@ -4,8 +4,8 @@ use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::list;
 use super::messages::history_path;
+use crate::calls::list;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;

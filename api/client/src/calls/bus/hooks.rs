@@ -5,7 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Progress, json, list};
+use super::Progress;
+use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};

@@ -6,8 +6,8 @@ use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{json, list, millis};
 use crate::attempt::{Request, decode};
+use crate::calls::{json, list, millis};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
