@@ -10,23 +10,26 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod agreement;
 mod blocking;
+mod consistency;
 mod error;
 pub mod files;
 mod framing;
+mod jitter;
 pub mod log;
 pub mod node_dir;
+mod released;
 mod small_file;
 pub mod state;
 #[cfg(test)]
 mod tests;
 pub mod transfer;
-mod uneven;
 
-pub use agreement::check_consistency;
 pub use blocking::{block_in_place, block_in_place_if};
+pub use consistency::check_consistency;
 pub use error::{FatalHook, OpenError};
+#[doc(hidden)]
+pub use released::*;
 
 /// Checks that no dependency has planted bugs enabled unless this crate's `testing` feature is on. With them enabled,
 /// `is_planted` is not `const` and this does not compile.

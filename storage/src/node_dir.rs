@@ -27,6 +27,8 @@ use std::sync::{Mutex, MutexGuard};
 use self::seed::{NO_OWNER, Seed};
 pub use self::seed::{OfflineDir, SeedDir};
 use crate::error::OpenError;
+#[doc(hidden)]
+pub use crate::released::node_dir_names::*;
 use crate::small_file;
 
 /// Version 1 of the directory's layout and contents, in which the log is stored in RocksDB.

@@ -18,6 +18,7 @@ pub mod live;
 pub mod plan;
 pub mod quorate;
 mod read_back;
+mod released;
 pub mod report;
 mod run;
 mod sample;
@@ -30,6 +31,8 @@ mod times;
 pub use live::Live;
 pub use plan::{Load, Plan};
 pub use read_back::ReadBack;
+#[doc(hidden)]
+pub use released::*;
 pub use report::Report;
 pub use run::run;
 pub use target::{Call, Done, Fault, Target, VerifyError};

@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::released::target_names::*;
+
 /// The system under load. The generator shares the machine with it, so implementations should prepare as much as
 /// possible in advance and keep each call cheap.
 pub trait Target: Send + Sync + 'static {

@@ -13,8 +13,8 @@ use quorate_state_machine::{Epoch, Fatal, Position, Revision, SpaceId, View};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot, watch};
 use tokio::time::timeout_at;
 
-use crate::follower;
 use crate::index::Index;
+use crate::indexer;
 use crate::ranking::{Request, Suggestions, rank};
 
 /// The maximum number of searches that read the index at once. Others wait, and fail with [`Busy`] after a time-out.
@@ -102,7 +102,7 @@ impl SearchIndexer {
         });
         let running = Self(Search(shared.clone()));
         let thread = thread::Builder::new().name("search-index".to_owned());
-        thread.spawn(move || follower::run(&shared, &woken))?;
+        thread.spawn(move || indexer::run(&shared, &woken))?;
         Ok(running)
     }
 

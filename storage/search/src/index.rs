@@ -7,7 +7,7 @@ use quorate_state_machine::chat::search::Text;
 use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, TextFieldIndexing, TextOptions};
 use tantivy::{IndexSettings, ReloadPolicy, Searcher, TantivyDocument};
 
-use crate::folder::IndexDirectory;
+use crate::directory::IndexDirectory;
 use crate::words::WordTokenizer;
 
 pub(crate) const WORDS: Field = Field::from_field_id(0);

@@ -4,21 +4,24 @@
 //! about permissions. It only suggests messages, which the caller then reads from the state. Only this crate uses
 //! tantivy.
 //!
-//! Start reading at `handle` (how a search runs) and `follower` (how the index stays up to date). `words` defines how a
+//! Start reading at `handle` (how a search runs) and `indexer` (how the index stays up to date). `words` defines how a
 //! text is split into words.
 
 mod blocks;
-mod folder;
-mod follower;
-mod gone;
+mod deletions;
+mod directory;
 mod handle;
 mod index;
+mod indexer;
+mod query;
 mod ranking;
+mod released;
 mod step;
-mod wanted;
 mod words;
 mod writer;
 
 pub use handle::{Busy, Options, Search, SearchIndexer, Source, Status};
+pub use query::{ExcerptPart, SearchQuery};
 pub use ranking::{Order, Rank, Request, Suggestions};
-pub use wanted::{ExcerptPart, SearchQuery};
+#[doc(hidden)]
+pub use released::*;

@@ -12,7 +12,7 @@ use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
 
 use crate::index::{COLUMNS, WORDS};
-use crate::wanted::SearchQuery;
+use crate::query::SearchQuery;
 
 /// The maximum number of query words that are looked up in the index, as each costs memory and time. Further words are
 /// only checked against the texts of the suggested messages.

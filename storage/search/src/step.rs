@@ -11,7 +11,7 @@ use quorate_state_machine::engine::query::StateProgress;
 use quorate_state_machine::{Revision, RoomId, Seq};
 use serde::{Deserialize, Serialize};
 
-use crate::gone::{DeleteQuery, RoomDeletions};
+use crate::deletions::{DeleteQuery, RoomDeletions};
 use crate::handle::{IndexError, Shared};
 use crate::index::Batch;
 use crate::writer::Writer;

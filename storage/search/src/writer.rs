@@ -10,7 +10,7 @@ use tantivy::index::{SegmentId, SegmentMeta};
 use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, MergePolicy, NoMergePolicy, UserOperation};
 use tantivy::{FutureResult, IndexWriter};
 
-use crate::gone::DeleteQuery;
+use crate::deletions::DeleteQuery;
 use crate::index::{Batch, Index};
 
 /// The memory use at which a segment is written to disk.

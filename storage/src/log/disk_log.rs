@@ -21,8 +21,8 @@ use super::store::Store;
 use super::writer::{self, Disk};
 use super::{Done, LogId, LogOptions, LogState, LogStats, LogStore, Record, Vote};
 use crate::error::{FatalHook, OpenError};
+use crate::jitter::jittered;
 use crate::small_file;
-use crate::uneven::jittered;
 
 /// The subdirectory of the log's directory that holds the segments.
 pub(super) const SEGMENTS: &str = "segments";

@@ -11,13 +11,13 @@
 //! - A failed write is never retried, and all later changes fail.
 //! - The log has no holes: its entries are consecutive, and begin after the last purged entry.
 
-mod at_rest;
 mod cache;
 mod convert;
 mod disk_log;
 mod mark;
 mod marked;
 mod memory;
+mod offline;
 mod options;
 mod queue;
 mod record;
@@ -36,9 +36,11 @@ use bincode::{Decode, Encode};
 use bytes::Bytes;
 use tokio::sync::watch;
 
-pub use at_rest::{OfflineLog, inspect_log};
+#[doc(hidden)]
+pub use crate::released::log_names::*;
 pub use disk_log::DiskLog;
 pub use memory::MemoryLog;
+pub use offline::{OfflineLog, inspect_log};
 pub use options::{LogOptions, LogStats, OnSync};
 
 /// An alias for code that was written against earlier releases.

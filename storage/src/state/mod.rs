@@ -5,15 +5,14 @@
 //! some earlier write, and [`Applied`] records which one.
 
 mod applied;
-mod at_rest;
 #[cfg(test)]
 mod costs;
 mod deleted;
 mod gaps;
 mod hash;
 mod memory;
+mod offline;
 mod options;
-mod pace;
 mod pointer;
 mod read_cache;
 mod rocks;
@@ -23,15 +22,18 @@ mod snapshot_view;
 mod stall;
 #[cfg(test)]
 mod tests;
+mod throttle;
 
 use std::path::Path;
 
 use bincode::{Decode, Encode};
 use quorate_state_machine::{Change, Fatal, View};
 
-pub use at_rest::{copy_state, create_from_checkpoint, inspect_checkpoint, inspect_state};
+#[doc(hidden)]
+pub use crate::released::state_names::*;
 pub use hash::DeferredHash;
 pub use memory::MemoryState;
+pub use offline::{copy_state, create_from_checkpoint, inspect_checkpoint, inspect_state};
 pub use options::{BLOCK_CACHE_BYTES, StateOptions, StateStats};
 pub use rocks::RocksState;
 

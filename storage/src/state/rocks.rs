@@ -24,11 +24,11 @@ use rocksdb::{BottommostLevelCompaction, Cache, CompactOptions, DB, Range, Snaps
 use super::deleted::{DeletedRanges, KeyRange, WORTHWHILE_BYTES};
 use super::gaps::Gaps;
 use super::hash::{self, StateHash};
-use super::pace::Load;
 use super::pointer::Pointer;
 use super::read_cache::ReadCache;
 use super::rocks_options::{copy_options, db_options, read_options};
 use super::snapshot_view::SnapshotView;
+use super::throttle::Load;
 use super::{
     Applied, DeferredHash, StateOptions, StateStats, StateStore, USER_KEYS_FROM, applied, refuse_reserved,
     small_ranges, stall,
@@ -36,9 +36,9 @@ use super::{
 use crate::blocking::block_in_place;
 use crate::error::{FatalHook, OpenError};
 use crate::framing;
+use crate::jitter::jittered;
 use crate::log::LogId;
 use crate::small_file;
-use crate::uneven::jittered;
 
 /// A handle to the state. Dropping the last handle closes it.
 #[derive(Clone)]

@@ -10,7 +10,7 @@ use nix::sys::resource::{Resource, getrlimit};
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, Options, ReadOptions};
 
 use super::StateOptions;
-use super::pace::{self, Load, ThrottleFactory};
+use super::throttle::{self, Load, ThrottleFactory};
 use crate::small_file;
 
 /// A memtable with this many range tombstones is flushed early, because each new one makes the next read sort all of
@@ -56,9 +56,9 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_max_write_buffer_number(4);
     db.set_max_background_jobs(options.background_jobs);
     let files = |number: u64| i32::try_from(number).expect("a small number");
-    db.set_level_zero_file_num_compaction_trigger(files(pace::COMPACT_FROM));
-    db.set_level_zero_slowdown_writes_trigger(files(pace::SLOW_DOWN_FROM));
-    db.set_level_zero_stop_writes_trigger(files(pace::STOP_AT));
+    db.set_level_zero_file_num_compaction_trigger(files(throttle::COMPACT_FROM));
+    db.set_level_zero_slowdown_writes_trigger(files(throttle::SLOW_DOWN_FROM));
+    db.set_level_zero_stop_writes_trigger(files(throttle::STOP_AT));
     db.set_compaction_filter_factory(ThrottleFactory(load.clone()));
     db.set_max_open_files(open_tables_max());
     // RocksDB counts the size of deleted ranges when it chooses compactions, so deleting a few hundred MiB frees the

@@ -14,9 +14,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
+use super::fixture::Fixture;
 use super::http::Http;
 use super::sends::{Senders, SentMessage, Transport};
-use super::stage::Fixture;
 use crate::live::Live;
 use crate::plan::RATE_MAX;
 use crate::target::{Call, Fault};

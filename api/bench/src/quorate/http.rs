@@ -14,7 +14,7 @@ use reqwest::{Method, StatusCode, Url};
 use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
 
-use super::stage::Fixture;
+use super::fixture::Fixture;
 use crate::plan::CLIENTS_MAX;
 use crate::target::Fault;
 

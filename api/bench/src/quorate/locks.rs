@@ -13,8 +13,8 @@ use reqwest::{Method, Url};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
 
+use super::fixture::Fixture;
 use super::http::{Http, encode, parse};
-use super::stage::Fixture;
 use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 /// The maximum number of owners per lock, including the holder. It follows the API's limit on waiters.

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use anyhow::Result;
 use quorate_client::Level;
 
+use super::fixture::Fixture;
 use super::http::{Http, encode};
 use super::reads::{PageStart, Readers};
 use super::scatter;
 use super::sends::SentMessage;
-use super::stage::Fixture;
 use super::streams::{StreamReport, TimedSends, report_missing};
 use super::subscriber::{Clock, Subscribers};
 use crate::live::Live;

@@ -4,25 +4,27 @@
 //! creates and deletes the rooms and members that a workload needs. Each workload has its own file.
 
 mod failover;
+mod fixture;
 mod http;
 mod locks;
 mod mixed;
 mod reads;
 mod sends;
 mod socket;
-mod stage;
 mod streams;
 mod subscriber;
 mod text;
 
+#[doc(hidden)]
+pub use crate::released::quorate_names::*;
 pub use failover::{Disturber, Failover, FailoverReport, ROUNDS_MAX, Round};
+pub use fixture::{Fixture, FixtureSpec, MEMBERS_MAX, ROOMS_MAX};
 pub use http::{Http, HttpOptions, Protocol};
 pub use locks::{Locks, OWNERS_MAX};
 pub use mixed::Mixed;
 pub use reads::{PageStart, Pages, Reads};
 pub use sends::{Batches, Sends, Transport};
 pub use socket::Sockets;
-pub use stage::{Fixture, FixtureSpec, MEMBERS_MAX, ROOMS_MAX};
 pub use streams::{Deliveries, StreamReport, Streams};
 pub use text::Texts;
 

@@ -9,9 +9,9 @@ use reqwest::header::HeaderMap;
 use reqwest::{Method, Url};
 use serde::Deserialize;
 
+use super::fixture::Fixture;
 use super::http::{Http, encode, parse};
 use super::scatter;
-use super::stage::Fixture;
 use super::text::Texts;
 use crate::target::{Call, Done, Fault, Target, VerifyError};
 

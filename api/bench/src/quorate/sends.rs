@@ -9,10 +9,10 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, Url};
 use serde::Deserialize;
 
+use super::fixture::Fixture;
 use super::http::{Http, encode, parse};
 use super::scatter;
 use super::socket::Sockets;
-use super::stage::Fixture;
 use super::text::{Content, Texts};
 use crate::target::{Call, Done, Fault, Target, VerifyError};
 

@@ -19,8 +19,8 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error as WsError, Message, Utf8Bytes};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
+use super::fixture::Fixture;
 use super::http::{CONNECT_TIMEOUT, CONNECTION_LOST, Http, NO_CONNECTION, refusal_fault};
-use super::stage::Fixture;
 use crate::target::Fault;
 
 /// The capacity of each socket's request queue. If it is full, the caller waits, which counts towards its latency.

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::Result;
 use serde::Serialize;
 
+use super::fixture::Fixture;
 use super::http::Http;
 use super::sends::{Senders, SentMessage, Transport};
-use super::stage::Fixture;
 pub use super::subscriber::Deliveries;
 use super::subscriber::{Clock, Subscribers};
 use crate::live::Live;

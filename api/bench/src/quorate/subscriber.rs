@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::fixture::Fixture;
 use super::http::{Http, connection_fault, encode};
-use super::stage::Fixture;
 use super::text::Texts;
 use crate::plan::CLIENTS_MAX;
 use crate::target::Fault;

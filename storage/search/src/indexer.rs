@@ -11,7 +11,7 @@ use quorate_state_machine::engine::query::{StateProgress, progress};
 use quorate_state_machine::engine::version::JOURNAL;
 use quorate_state_machine::{Epoch, Revision};
 
-use crate::folder::IndexDirectory;
+use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
 use crate::step::{Progress, step};
