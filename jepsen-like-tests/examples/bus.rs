@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use hyper::StatusCode;
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::measure::{commit, cpu, machine};
 use quorate_torture::receiver::Receiver;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;

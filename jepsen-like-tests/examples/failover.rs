@@ -21,10 +21,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
+use quorate_torture::chat::{messages, whole_room};
 use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{messages, whole_room};
 use serde_json::json;
 use tokio::task::JoinSet;
 

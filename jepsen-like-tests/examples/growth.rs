@@ -18,12 +18,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::measure::{
     commit, lines, machine, on_disk, sizes, snapshots, wait_until_applied, wait_until_compacted,
 };
-use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
 const MESSAGES: usize = 10_000_000;

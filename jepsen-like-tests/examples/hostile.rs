@@ -11,10 +11,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::hostile::{self, ClientCounts};
 use quorate_torture::http::Call;
-use quorate_torture::workload::messages;
 use serde_json::json;
 
 const WITHIN: Duration = Duration::from_secs(60);

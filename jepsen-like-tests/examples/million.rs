@@ -15,13 +15,13 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use quorate_torture::chat::messages;
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::measure::{
     commit, lines as lines_of_chat, machine, mb, memory, sizes, snapshots, wait_until_applied,
 };
-use quorate_torture::workload::messages;
 
 const ROOM: &str = "million";
 const LINES: usize = 1_000_000;

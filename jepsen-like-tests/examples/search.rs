@@ -12,11 +12,11 @@ use std::collections::{BTreeSet, HashSet};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, encoded};
 use quorate_torture::measure::{commit, lines, machine, mb, memory, on_disk};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;

@@ -4,10 +4,11 @@
 //! its own protocol code, and checks responses against its own models. So a mistake in a shared type cannot cancel
 //! itself out.
 //!
-//! Start reading at [`cluster::Cluster`], which starts, breaks and repairs a cluster. [`workload`] and [`load`] write
+//! Start reading at [`cluster::Cluster`], which starts, breaks and repairs a cluster. [`chat`] and [`load`] write
 //! and read meanwhile, and record a [`history`]. [`checker`] decides whether that history is valid. The tests
 //! themselves are in `tests/process`.
 
+pub mod chat;
 pub mod checker;
 pub mod cli;
 pub mod cluster;
@@ -25,7 +26,6 @@ pub mod run;
 pub mod stream;
 pub mod uploads;
 pub mod wait;
-pub mod workload;
 pub mod workloads;
 
 /// Returns whether the tests run under `make test-long`, which has time for larger inputs.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use tokio::task::JoinSet;
 
-use crate::workload::{Chat, SendOutcome};
+use crate::chat::{Chat, SendOutcome};
 
 /// The time-out of each read and write. A write that times out has an unknown outcome.
 const SEND_TIMEOUT: Duration = Duration::from_secs(2);

@@ -6,8 +6,8 @@ use quorate_bench::{ReadBack, Report};
 use serde::Serialize;
 
 use crate::cpu::CpuSeconds;
-use crate::subject::SystemKind;
-use crate::work::Workload;
+use crate::system_kind::SystemKind;
+use crate::workload::Workload;
 
 /// The result of one workload in one round.
 #[derive(Debug, Clone, Serialize)]

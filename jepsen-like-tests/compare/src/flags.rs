@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
-use crate::subject::SystemKind;
-use crate::work::Workload;
+use crate::system_kind::SystemKind;
+use crate::workload::Workload;
 
 const ROUNDS_MAX: u64 = 1000;
 /// The maximum number of load generator threads.

@@ -1,10 +1,10 @@
 //! `compare` benchmarks Quorate, etcd, NATS JetStream, PostgreSQL and a bare HTTP handler one after another on one
 //! machine, with the same workloads and the same load generator.
 //!
-//! Only one system runs at a time, as three nodes on loopback with fresh directories on a real disk. `work.rs` lists
-//! the workloads, and `subject.rs` the systems and their guarantees. `systems/` starts and drives each system. `run.rs`
-//! loops over the rounds, `figures.rs` computes the medians, `targets.rs` checks the performance targets, and `report/`
-//! formats the results. `bare/` is the bare handler, which runs as a separate process.
+//! Only one system runs at a time, as three nodes on loopback with fresh directories on a real disk. `workload.rs`
+//! lists the workloads, and `system_kind.rs` the systems and their guarantees. `systems/` starts and drives each
+//! system. `run.rs` loops over the rounds, `figures.rs` computes the medians, `targets.rs` checks the performance
+//! targets, and `report/` formats the results. `bare/` is the bare handler, which runs as a separate process.
 //!
 //! This crate depends on no server crate. It runs the `quorate` binary next to its own.
 
@@ -16,10 +16,10 @@ mod machine;
 mod report;
 mod run;
 mod servers;
-mod subject;
+mod system_kind;
 mod systems;
 mod targets;
-mod work;
+mod workload;
 
 use std::process::ExitCode;
 

@@ -12,11 +12,11 @@ use crate::flags::Run;
 use crate::machine::{self, Machine};
 use crate::report::{Report, Settings};
 use crate::servers::{find, version};
-use crate::subject::SystemKind;
+use crate::system_kind::SystemKind;
 use crate::systems::{
     Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, SyncMode, System, beside_this_program,
 };
-use crate::work::{VALUE_BYTES, Workload};
+use crate::workload::{VALUE_BYTES, Workload};
 
 /// The rough time to start a system, create its rooms and stop it. Used to estimate the length of the run.
 const START_AND_STOP: Duration = Duration::from_secs(4);

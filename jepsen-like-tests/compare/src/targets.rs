@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use crate::figures::{Figures, Medians};
-use crate::subject::SystemKind;
-use crate::work::Workload;
+use crate::system_kind::SystemKind;
+use crate::workload::Workload;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]

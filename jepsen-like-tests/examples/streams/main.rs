@@ -22,11 +22,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::measure::{commit, machine};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::json;
 use tokio::task::JoinSet;
 

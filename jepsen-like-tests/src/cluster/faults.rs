@@ -8,9 +8,9 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 
-use super::levers::{SyncCall, has_failing_syncs};
 use super::loop_disk::LoopDisk;
 use super::namespaces::{DropRule, Namespaces};
+use super::preload::{SyncCall, has_failing_syncs};
 use super::{Cluster, KILL_TIMEOUT, Node, clocks};
 use crate::http::Call;
 

@@ -14,13 +14,13 @@ mod disks;
 mod faults;
 mod flow;
 pub mod isolation;
-mod levers;
 mod loop_disk;
 mod membership;
 mod names;
 mod namespaces;
 mod network;
 mod panics;
+mod preload;
 mod process;
 
 use std::collections::BTreeMap;
@@ -44,8 +44,6 @@ use self::diallers::Diallers;
 pub use self::disks::SmallDisks;
 pub use self::flow::Impairment;
 use self::isolation::Isolation;
-use self::levers::Preloads;
-pub use self::levers::SyncCall;
 use self::loop_disk::LoopDisk;
 pub(crate) use self::membership::is_change_in_progress;
 pub use self::membership::{JOIN_TIMEOUT, NewNode, node_of};
@@ -53,6 +51,8 @@ use self::names::FakeNameServer;
 pub use self::names::NameServerState;
 use self::namespaces::Namespaces;
 pub use self::network::Network;
+use self::preload::Preloads;
+pub use self::preload::SyncCall;
 pub use self::process::Process;
 use crate::cli;
 use crate::http::{Call, Http, NoResponse, Response};
@@ -177,8 +177,8 @@ impl Options {
         self
     }
 
-    /// Enables everything that faults need: [`Options::levers`], plus [`Options::isolated`] if `isolation` is given, or
-    /// [`Options::breakable_links`] if not.
+    /// Enables everything that faults need: [`Options::preload_fault_libraries`], plus [`Options::isolated`] if
+    /// `isolation` is given, or [`Options::breakable_links`] if not.
     pub fn for_faults(self, isolation: Option<Isolation>) -> Self {
         match isolation {
             Some(isolation) => self.isolated(isolation).preload_fault_libraries(),

@@ -17,9 +17,9 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::book::{Claim, ExitPolicy};
 use super::heal::restart_until_ready;
-use super::wish::MembershipChange;
+use super::membership_change::MembershipChange;
+use super::registry::{Claim, ExitPolicy};
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 use crate::http::Call;

@@ -10,8 +10,8 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::ExitPolicy;
 use super::heal::restart_until_ready;
+use super::registry::ExitPolicy;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::{Cluster, SyncCall};
 

@@ -45,7 +45,10 @@ impl Fault for DiskFull {
             None if rng.random_bool(0.5) => free.truncate(cluster.ids().len() / 2 + 1),
             None => {}
         }
-        let Some(claim) = cluster.active_faults.claim(&free, super::book::ExitPolicy::Forbidden) else {
+        let Some(claim) = cluster
+            .active_faults
+            .claim(&free, super::registry::ExitPolicy::Forbidden)
+        else {
             return Ok(None);
         };
         for id in &free {

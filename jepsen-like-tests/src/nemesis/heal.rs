@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 
-use super::book::{Claim, FaultRegistry};
-use super::wish::MembershipChange;
+use super::membership_change::MembershipChange;
+use super::registry::{Claim, FaultRegistry};
 use crate::cluster::{Cluster, NameServerState};
 use crate::wait::Deadline;
 

@@ -7,8 +7,8 @@ use async_trait::async_trait;
 use futures::FutureExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::ExitPolicy;
 use super::heal::restart_until_ready;
+use super::registry::ExitPolicy;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 

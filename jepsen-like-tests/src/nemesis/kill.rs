@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use futures::FutureExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::{Claim, ExitPolicy};
+use super::registry::{Claim, ExitPolicy};
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 

@@ -10,8 +10,8 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::ExitPolicy;
-use super::wish::MembershipChange;
+use super::membership_change::MembershipChange;
+use super::registry::ExitPolicy;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 

@@ -4,7 +4,6 @@
 //! [`FaultRegistry`]. This keeps two faults from acting on the same process, and limits damaged disks to a minority.
 //! [`heal_all`] cleans up after all faults.
 
-mod book;
 mod clock_jump;
 mod damage;
 mod disk_error;
@@ -14,15 +13,16 @@ mod hung_disk;
 mod kill;
 mod links;
 mod membership;
+mod membership_change;
 mod packets;
 mod partition;
 mod pause;
 mod pick;
 mod power;
+mod registry;
 mod requests;
 mod rollback;
 mod slow_names;
-mod wish;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,8 +33,8 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use rand_chacha::ChaCha8Rng;
 
-pub use self::book::FaultRegistry;
 pub use self::heal::{heal_all, unexpected_exits};
+pub use self::registry::FaultRegistry;
 use crate::cluster::Cluster;
 
 /// A fault that has been injected.

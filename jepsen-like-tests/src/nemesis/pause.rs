@@ -9,7 +9,7 @@ use futures::FutureExt;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::ExitPolicy;
+use super::registry::ExitPolicy;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 

@@ -7,7 +7,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::book::{Claim, ExitPolicy};
+use super::registry::{Claim, ExitPolicy};
 use crate::cluster::Cluster;
 
 /// The probability of breaking another node when the largest possible minority is already broken.

@@ -6,8 +6,8 @@ use anyhow::Result;
 use async_trait::async_trait;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::ExitPolicy;
 use super::kill::killed;
+use super::registry::ExitPolicy;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 

@@ -13,9 +13,9 @@ use async_trait::async_trait;
 use futures::FutureExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::book::Claim;
 use super::damage::{replace, replaceable, stop_victim};
 use super::heal::restart_until_ready;
+use super::registry::Claim;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::{Cluster, node_of};
 use crate::http::Call;

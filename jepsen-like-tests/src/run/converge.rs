@@ -52,7 +52,7 @@ async fn write(cluster: &Cluster, id: u64) -> Result<(), String> {
         return Err(made.to_string());
     }
     let body = json!({ "text": format!("by node {id}") });
-    let call = Call::post(crate::workload::messages(ROOM), &body).timeout(WRITE_TIMEOUT);
+    let call = Call::post(crate::chat::messages(ROOM), &body).timeout(WRITE_TIMEOUT);
     let sent = cluster.send(id, call).await.map_err(|error| error.to_string())?;
     match sent.status {
         201 => Ok(()),

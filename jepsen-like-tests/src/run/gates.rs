@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::measure::RunStats;
-use super::spells::{Period, QUIET};
+use super::periods::{Period, QUIET};
 
 const NS: u64 = 1_000_000_000;
 /// The number of times each selected kind of fault must occur, if the run is long enough.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use serde::Serialize;
 
-use super::spells::Period;
+use super::periods::Period;
 use crate::checker::operation::{Outcome, operations};
 use crate::history::{Event, is_drain, is_write};
 

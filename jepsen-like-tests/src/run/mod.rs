@@ -1,20 +1,20 @@
 //! Executes one torture run, from its start to its report. Start reading at [`run`].
 //!
-//! Clients run while [`breaker`] injects faults according to a [`plan`]. Then all faults are healed, the cluster must
+//! Clients run while [`injector`] injects faults according to a [`plan`]. Then all faults are healed, the cluster must
 //! recover ([`converge`]), and every room is read from every node. Finally the checkers check the history, and the
 //! [`gates`] decide whether enough happened for the verdict to be meaningful.
 
-pub mod board;
-pub mod breaker;
 pub mod converge;
 pub mod gates;
+pub mod injector;
 pub mod measure;
 pub mod outcome;
+pub mod periods;
 pub mod plan;
 pub mod progress;
 pub mod report;
 pub mod settings;
-pub mod spells;
+pub mod status;
 mod svg;
 
 use std::collections::BTreeMap;
@@ -28,13 +28,13 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use self::board::SharedStatus;
-use self::breaker::{InjectorReport, Order};
 use self::gates::GateSettings;
+use self::injector::{InjectorReport, Order};
 use self::outcome::{Conclusion, Outcome};
 use self::plan::Plan;
 use self::progress::Progress;
 use self::settings::Settings;
+use self::status::SharedStatus;
 use crate::checker::{self, Checker};
 use crate::cluster::Cluster;
 use crate::history::{Entry, Event, History};
@@ -80,7 +80,7 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
         value: Some(json!(settings)),
         ..Entry::default()
     };
-    history.nemesis(spells::SETTINGS, entry);
+    history.nemesis(periods::SETTINGS, entry);
 
     let (faults, skipped) = permitted(std::mem::take(&mut parts.faults), &parts.cluster);
     let mut found = Findings::default();
@@ -191,7 +191,7 @@ async fn work(
     board.phase("clients at work");
     board.until(Some(until));
     let mut exit_check = tokio::time::interval(EXIT_CHECK_INTERVAL);
-    let mut breaking = Box::pin(breaker::inject_faults(order));
+    let mut breaking = Box::pin(injector::inject_faults(order));
     let broken = loop {
         tokio::select! {
             broken = &mut breaking => break broken,
@@ -270,8 +270,8 @@ fn conclude(
             ));
         }
     }
-    let spells = spells::periods(events);
-    let faults = spells::faults(events);
+    let spells = periods::periods(events);
+    let faults = periods::faults(events);
     let measures = measure::measure(events)?;
     let meant = GateSettings {
         nodes: settings.nodes,

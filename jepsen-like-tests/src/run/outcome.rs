@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::gates::Gate;
 use super::measure::RunStats;
+use super::periods::Period;
 use super::settings::Settings;
-use super::spells::Period;
 use crate::checker::Verdict;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

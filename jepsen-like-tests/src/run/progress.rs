@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::board::SharedStatus;
+use super::status::SharedStatus;
 use crate::history::{History, OperationCounts};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

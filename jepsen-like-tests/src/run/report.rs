@@ -6,7 +6,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::measure::Latency;
 use super::outcome::{Conclusion, Outcome};
-use super::spells::{Period, QUIET, periods};
+use super::periods::{Period, QUIET, periods};
 use super::svg::{self, Line, Row};
 use crate::checker::Verdict;
 use crate::history::{Event, Kind};

@@ -5,11 +5,11 @@ use anyhow::{Result, bail};
 use async_trait::async_trait;
 use serde_json::json;
 
-use super::asking::{Client, Reply, seq_of};
+use super::client::{Client, Reply, seq_of};
 use super::shared_rooms::RoomWriter;
+use crate::chat::messages;
 use crate::history::{Entry, Kind, SEND};
 use crate::http::Call;
-use crate::workload::messages;
 
 pub(super) struct Append;
 

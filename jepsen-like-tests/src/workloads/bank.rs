@@ -13,7 +13,7 @@ use rand::RngExt;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, first_node, retry_until_status};
+use super::client::{ATTEMPT_TIMEOUT, Client, Reply, first_node, retry_until_status};
 use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::bank::{Balances, Bank as BankChecker, DRAIN, LEDGER, OPEN, READ, TRANSFER, Transfer};

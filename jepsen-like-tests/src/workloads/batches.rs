@@ -8,11 +8,11 @@ use async_trait::async_trait;
 use rand::RngExt;
 use serde_json::{Value, json};
 
-use super::asking::{Client, Reply};
+use super::client::{Client, Reply};
 use super::shared_rooms::RoomWriter;
+use crate::chat::messages;
 use crate::history::{BATCH, Entry, Kind};
 use crate::http::Call;
-use crate::workload::messages;
 
 /// The number of messages in a batch.
 const MESSAGES: RangeInclusive<usize> = 2..=12;

@@ -10,7 +10,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
+use super::client::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
 use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::files::{DRAIN, Drained, Files as FileChecker, READ, UPLOAD};

@@ -2,9 +2,9 @@
 //! history, and names the checkers for them.
 
 mod append;
-mod asking;
 pub mod bank;
 mod batches;
+mod client;
 pub mod consumers;
 pub mod feeds;
 pub mod files;

@@ -11,7 +11,7 @@ use rand::RngExt;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::asking::{Client, Reply, is_replayed, retry_until_status};
+use super::client::{Client, Reply, is_replayed, retry_until_status};
 use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::register::{CAS, READ, RegisterChecker, WRITE};

@@ -11,11 +11,11 @@ use futures::future::join_all;
 use serde_json::json;
 
 use super::RunContext;
-use super::asking::{Client, Reply};
+use super::client::{Client, Reply};
+use crate::chat::whole_room;
 use crate::checker::operation::hash_of;
 use crate::history::{DRAIN, Entry, Kind};
 use crate::http::Call;
-use crate::workload::whole_room;
 
 /// The number of messages at which clients move to the next room.
 const ROOM_MESSAGES: u64 = 2000;

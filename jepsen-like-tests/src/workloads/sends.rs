@@ -6,11 +6,11 @@ use async_trait::async_trait;
 use rand::RngExt;
 use serde_json::json;
 
-use super::asking::{Client, Reply, is_replayed, seq_of};
+use super::client::{Client, Reply, is_replayed, seq_of};
 use super::shared_rooms::RoomWriter;
+use crate::chat::messages;
 use crate::history::{Entry, Kind, SEND};
 use crate::http::Call;
-use crate::workload::messages;
 
 /// One in this many messages is sent again after it was acknowledged. It must get the same response.
 const RESEND_ONE_IN: u32 = 4;

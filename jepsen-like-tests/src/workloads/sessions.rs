@@ -11,13 +11,13 @@ use rand::RngExt;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, is_replayed, retry_until_status};
+use super::client::{ATTEMPT_TIMEOUT, Client, Reply, is_replayed, retry_until_status};
 use super::{RunContext, Workload};
+use crate::chat::messages;
 use crate::checker::Checker;
 use crate::checker::sessions::{READ, Sessions as SessionChecker, WRITE};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response, encoded};
-use crate::workload::messages;
 
 const CLIENTS: u64 = 4;
 /// The number of keys of each kind: users, whose value is the display name, and rooms, whose value is the last message.

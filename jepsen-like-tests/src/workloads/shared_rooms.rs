@@ -10,13 +10,13 @@ use futures::future::BoxFuture;
 use rand::RngExt;
 use serde_json::json;
 
-use super::asking::{Client, Reply};
+use super::client::{Client, Reply};
 use super::rooms::{ACTIVE_ROOMS, Rooms};
 use super::{RunContext, Workload};
+use crate::chat::{messages, page_of};
 use crate::checker::{Checker, room};
 use crate::history::{Entry, Kind, READ};
 use crate::http::Call;
-use crate::workload::{messages, page_of};
 
 /// The pause between two operations, so that the clients leave CPU time for the nodes on the same machine.
 const THINK: Duration = Duration::from_millis(3);

@@ -11,15 +11,15 @@ use rand::RngExt;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, is_replayed, retry_until_status};
+use super::client::{ATTEMPT_TIMEOUT, Client, Reply, is_replayed, retry_until_status};
 use super::{RunContext, Workload};
+use crate::chat::messages;
 use crate::checker::Checker;
 use crate::checker::streams::{DRAIN, EDIT, Frame, READ, REDACT, SEND, StreamStart, Streams as StreamChecker};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, encoded};
 use crate::stream::{self, Stream};
 use crate::wait::Deadline;
-use crate::workload::messages;
 
 const ROOMS: u64 = 2;
 const WRITERS: u64 = 2;

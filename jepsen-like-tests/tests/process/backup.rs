@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_torture::chat::{Chat, ensure_consecutive, messages, whole_room};
 use quorate_torture::cli::{self, Output};
 use quorate_torture::cluster::{Cluster, Process, built_binary};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, ensure_consecutive, messages, whole_room};
 use serde_json::{Value, json};
 
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};

@@ -1,10 +1,10 @@
 //! A node reports that its wall clock is wrong, and the wrong time does not appear in message timestamps.
 
 use jiff::Timestamp;
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::json;
 
 use crate::WAIT_LIMIT;

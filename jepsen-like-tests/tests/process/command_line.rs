@@ -6,11 +6,11 @@ mod secrets;
 use std::process::Stdio;
 use std::time::Duration;
 
+use quorate_torture::chat::{messages, page_of};
 use quorate_torture::cli::{Output, run};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{messages, page_of};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::TcpListener;

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_torture::chat::{Chat, SendOutcome, messages, page_of};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, SendOutcome, messages, page_of};
 
 use crate::WAIT_LIMIT;
 

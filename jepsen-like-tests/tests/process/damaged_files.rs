@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use quorate_torture::chat::{Chat, fill};
 use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, fill};
 use serde_json::json;
 
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};

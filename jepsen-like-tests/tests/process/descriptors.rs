@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::PermissionsExt;
 
+use quorate_torture::chat::fill;
 use quorate_torture::cluster::{Cluster, built_binary};
-use quorate_torture::workload::fill;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_torture::chat::{Chat, fill, messages, page_of};
 use quorate_torture::cluster::{Cluster, SmallDisks};
 use quorate_torture::http::{Call, Response};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, fill, messages, page_of};
 use reqwest::Method;
 use serde_json::{Value, json};
 

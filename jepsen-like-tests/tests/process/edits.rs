@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
 use quorate_torture::stream::{Event, Stream};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_torture::chat::Chat;
 use quorate_torture::cluster::{Cluster, isolation};
 use quorate_torture::load::Load;
 use quorate_torture::nemesis::{self, ActiveFault, Fault};
 use quorate_torture::wait::Deadline;
-use quorate_torture::workload::Chat;
 use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;

@@ -4,11 +4,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate_torture::chat::messages;
 use quorate_torture::cli::{self, Output};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
 use crate::WAIT_LIMIT;

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_torture::chat::Chat;
 use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::Chat;
 
 use crate::WAIT_LIMIT;
 

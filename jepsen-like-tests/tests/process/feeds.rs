@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
+use quorate_torture::chat::{Chat, whole_room};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::stream::Stream;
-use quorate_torture::workload::{Chat, whole_room};
 use serde_json::json;
 
 use crate::WAIT_LIMIT;

@@ -5,11 +5,11 @@ use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::uploads::{self, download, is_stored};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
 use crate::backup::{flip_a_bit, new_cluster_folder, path_str, quorate};

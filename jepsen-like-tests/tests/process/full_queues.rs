@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use quorate_torture::chat::{ensure_consecutive, messages, whole_room};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{ensure_consecutive, messages, whole_room};
 use serde_json::json;
 
 use crate::WAIT_LIMIT;

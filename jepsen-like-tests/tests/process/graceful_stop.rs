@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use quorate_torture::chat::Chat;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::load::Load;
-use quorate_torture::workload::Chat;
 
 use crate::WAIT_LIMIT;
 
@@ -47,7 +47,7 @@ async fn all_nodes_can_be_terminated_one_after_the_other_and_come_back() {
     cluster.start_all().unwrap();
     cluster.wait_all_ready().await.unwrap();
     for id in cluster.ids() {
-        let room = quorate_torture::workload::whole_room(&cluster, id, "hall", &position)
+        let room = quorate_torture::chat::whole_room(&cluster, id, "hall", &position)
             .await
             .unwrap();
         assert_eq!(room[0].1, "probe");

@@ -10,11 +10,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use hyper::body::Bytes;
 use hyper::{Request, StatusCode};
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::receiver::Receiver;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};

@@ -5,11 +5,11 @@ mod bodies;
 
 use std::time::Duration;
 
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::hostile::{self, ClientCounts};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::json;
 
 use crate::WAIT_LIMIT;

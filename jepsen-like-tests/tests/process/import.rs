@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use jiff::ToSpan;
+use quorate_torture::chat::messages;
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::irc::{self, Line};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 

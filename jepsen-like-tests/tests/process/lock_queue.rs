@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use quorate_torture::chat::{messages, whole_room};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
 use quorate_torture::wait::Deadline;
-use quorate_torture::workload::{messages, whole_room};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use reqwest::Method;

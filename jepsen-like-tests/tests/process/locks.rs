@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use futures::future::join_all;
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::{Cluster, SkewedClock};
 use quorate_torture::http::{Call, Response};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_torture::chat::{Chat, SendOutcome, messages};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, SendOutcome, messages};
 
 use crate::WAIT_LIMIT;
 

@@ -5,6 +5,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod address_changes;
 mod appends_in_flight;
 mod audit;
 mod backup;
@@ -21,13 +22,11 @@ mod discovery;
 mod disks;
 mod doctor;
 mod edits;
-mod every_answer;
 mod every_fault;
 mod exactly_once;
 mod export;
 mod failover;
-mod far_nodes;
-mod faults_bite;
+mod fault_effects;
 mod feeds;
 mod files;
 mod full_queues;
@@ -40,9 +39,9 @@ mod killed_run;
 mod lock_queue;
 mod lock_run;
 mod locks;
+mod long_round_trips;
 mod lost_quorum;
 mod membership;
-mod moved_nodes;
 mod name_server;
 mod names;
 mod notifications;
@@ -53,6 +52,7 @@ mod quiet_ttl;
 mod refused_changes;
 mod released;
 mod replaced_node;
+mod response_headers;
 mod rollback;
 mod sample_logs;
 mod search;

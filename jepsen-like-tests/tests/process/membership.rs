@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use quorate_torture::chat::Chat;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::Chat;
 
 use crate::WAIT_LIMIT;
 

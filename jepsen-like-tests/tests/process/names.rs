@@ -1,8 +1,8 @@
 //! User and room names may use any script and any bracket. They are percent-encoded in paths.
 
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, encoded};
-use quorate_torture::workload::messages;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

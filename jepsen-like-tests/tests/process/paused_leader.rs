@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use quorate_torture::chat::{Chat, SendOutcome};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, SendOutcome};
 
 use crate::WAIT_LIMIT;
 

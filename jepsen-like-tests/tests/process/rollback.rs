@@ -3,11 +3,11 @@
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
+use quorate_torture::chat::{fill, messages, whole_room};
 use quorate_torture::cli;
 use quorate_torture::cluster::{Cluster, NewNode, Process, built_binary, node_of};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{fill, messages, whole_room};
 use serde_json::json;
 
 use crate::snapshots::{LOG_ARGS, LOG_BYTES_MAX, purge};

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
+use quorate_torture::chat::{messages, whole_room};
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, encoded};
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{messages, whole_room};
 use rand::SeedableRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;

@@ -4,12 +4,12 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use quorate_torture::chat::messages;
 use quorate_torture::cli::{Output, finish, run};
 use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode, node_of};
 use quorate_torture::http::{Call, Response};
 use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::json;
 use tempfile::TempDir;

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
+use quorate_torture::chat::{Chat, fill};
 use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, fill};
 use reqwest::Method;
 
 use crate::WAIT_LIMIT;

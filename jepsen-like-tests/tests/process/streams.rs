@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use quorate_torture::chat::{Chat, ensure_consecutive, messages, whole_room};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::stream::{Event, Stream};
-use quorate_torture::workload::{Chat, ensure_consecutive, messages, whole_room};
 use serde_json::{Value, json};
 
 use crate::WAIT_LIMIT;

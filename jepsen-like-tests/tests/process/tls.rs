@@ -13,12 +13,12 @@ use nix::libc::O_NONBLOCK;
 use nix::sys::signal::Signal;
 use nix::sys::stat::Mode;
 use nix::unistd::mkfifo;
+use quorate_torture::chat::{Chat, messages};
 use quorate_torture::cli;
 use quorate_torture::cluster::{Cluster, Process, built_binary};
 use quorate_torture::http::{Call, Http};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::{Chat, messages};
 use serde_json::json;
 
 use crate::WAIT_LIMIT;

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result, bail, ensure};
 use futures::{SinkExt, StreamExt};
+use quorate_torture::chat::whole_room;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::wait::{Deadline, eventually};
-use quorate_torture::workload::whole_room;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;

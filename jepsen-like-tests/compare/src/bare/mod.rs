@@ -2,8 +2,8 @@
 //! JSON as Quorate and syncs one file. A read returns bytes from memory. The handler implements just enough of the API
 //! for the generator to use the same code as for Quorate.
 
-mod answers;
 mod journal;
+mod responses;
 
 use std::sync::Arc;
 
@@ -18,9 +18,9 @@ use axum::serve::ListenerExt;
 use quorate_client::wire::{Message, NewMessage, Sent};
 use tokio::net::TcpListener;
 
-pub(crate) use self::answers::RecordedResponses;
-use self::answers::ResponseTable;
 use self::journal::Journal;
+pub(crate) use self::responses::RecordedResponses;
+use self::responses::ResponseTable;
 use crate::flags;
 use crate::systems::FIRST_SEQ;
 

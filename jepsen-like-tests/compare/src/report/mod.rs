@@ -11,9 +11,9 @@ use serde::Serialize;
 use self::document::Document;
 use crate::figures::{Figures, Medians, Sample};
 use crate::machine::Machine;
-use crate::subject::SystemKind;
+use crate::system_kind::SystemKind;
 use crate::targets::{Target, targets};
-use crate::work::Workload;
+use crate::workload::Workload;
 
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Settings {

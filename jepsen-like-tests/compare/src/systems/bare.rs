@@ -13,7 +13,7 @@ use super::{Program, RunSettings, System};
 use crate::bare::RecordedResponses;
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::Workload;
+use crate::workload::Workload;
 
 pub(crate) struct Bare {
     servers: Servers,

@@ -15,7 +15,7 @@ use super::etcd_wire::{Put, Range, member_status, put, range};
 use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Workload};
+use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// The number of values stored under each prefix for the read workloads. It matches Quorate's messages per room.
 const VALUES: u64 = super::quorate::MESSAGES;

@@ -24,7 +24,7 @@ pub(crate) use self::quorate::{MESSAGES, Quorate, beside_this_program};
 use crate::cpu::CpuMeter;
 use crate::figures::Sample;
 use crate::servers::Servers;
-use crate::work::Workload;
+use crate::workload::Workload;
 
 /// The time-out of an operation. After it, the operation is dropped and counted as an error.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);

@@ -18,7 +18,7 @@ use quorate_torture::wait::Deadline;
 use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::{SOCKETS, VALUE_BYTES, Workload};
+use crate::workload::{SOCKETS, VALUE_BYTES, Workload};
 
 const STREAM: &str = "compare";
 /// The time-out of one attempt to create the stream. Attempts fail until the servers have found each other.

@@ -22,7 +22,7 @@ use super::quorate::{MEMBERS, MESSAGES};
 use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, find, free_ports};
-use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Workload};
+use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// One in this many responses is compared with the inserted rows, as for the other systems.
 const CHECKED: u64 = 16;

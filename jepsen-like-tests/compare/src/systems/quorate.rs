@@ -16,7 +16,7 @@ use quorate_torture::wait::Deadline;
 use super::{Program, RunSettings, System, measure};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
-use crate::work::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Workload};
+use crate::workload::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// The number of users. They are members of every room, and send the messages.
 pub(crate) const MEMBERS: usize = 8;

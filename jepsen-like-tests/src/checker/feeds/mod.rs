@@ -13,7 +13,7 @@
 //! | `feed.rooms.drain` | user | | `ok`: the rooms of the overview, at the end of the run |
 //! | `feed.drain` | room | | `ok`: all its messages, at the end of the run |
 
-mod fold;
+mod client_model;
 #[cfg(test)]
 mod tests;
 
@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
 
-pub use self::fold::{FeedItem, FeedState};
+pub use self::client_model::{FeedItem, FeedState};
 use super::operation::Outcome;
 use super::pairs::pairs;
 use super::{Checker, Findings};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::told::ExpectedChanges;
+use super::expected::ExpectedChanges;
 use super::{Frame, StreamStart};
 use crate::checker::Findings;
 

@@ -15,7 +15,7 @@
 //! | `stream.drain` | room | `node` | `ok`: `value`: the whole room as this node has it, `[[seq, text or null], …]` |
 
 mod connection;
-mod told;
+mod expected;
 
 #[cfg(test)]
 mod tests;
@@ -26,7 +26,7 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use self::connection::check_connection;
-use self::told::ExpectedChanges;
+use self::expected::ExpectedChanges;
 use super::operation::Outcome;
 use super::pairs::{Pair, pairs};
 use super::{Checker, Findings};

@@ -17,7 +17,7 @@ use crate::history::{Entry, History, Kind};
 use crate::http::Call;
 use crate::receiver::Receiver;
 use crate::workloads::RunContext;
-use crate::workloads::asking::{first_node, retry_until_status};
+use crate::workloads::client::{first_node, retry_until_status};
 
 /// The maximum number of requests that the receiver refuses in a row for one room. It refuses half of all requests.
 /// With an independent coin toss for each, some change in a long run would fail ten times in a row and block its room

@@ -13,7 +13,7 @@ use crate::checker::consumers::{ACK, DELIVER, Delivery, NACK, PROCESS};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response};
 use crate::workloads::RunContext;
-use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
+use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply};
 
 pub(super) const GROUP: &str = "workers";
 pub(super) const PATH: &str = "/v1/consumers/workers";

@@ -21,13 +21,13 @@ use serde_json::{Value, json};
 
 use self::hooks::Hooks;
 use self::member::{GROUP, Member, PATH};
-use super::asking::{ATTEMPT_TIMEOUT, Client, HEALTHY_TIMEOUT, Reply, first_node, retry_until_status, seq_of};
+use super::client::{ATTEMPT_TIMEOUT, Client, HEALTHY_TIMEOUT, Reply, first_node, retry_until_status, seq_of};
 use super::{RunContext, Workload};
+use crate::chat::messages;
 use crate::checker::Checker;
 use crate::checker::consumers::{Consumers as ConsumerChecker, Counters, DRAIN, Delivery, SEND};
 use crate::history::{Entry, Kind};
 use crate::http::Call;
-use crate::workload::messages;
 
 const ROOMS: [&str; 6] = ["queue-0", "queue-1", "queue-2", "queue-3", "queue-4", "queue-5"];
 const SENDERS: u64 = 3;

@@ -11,7 +11,7 @@ use crate::checker::feeds::{DRAIN_ROOMS, FeedItem, OVERVIEW, READ};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response};
 use crate::stream::{Event, Stream};
-use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
+use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
 
 /// The maximum number of events read from one connection.
 const EVENTS_MAX: usize = 60;

@@ -2,7 +2,7 @@
 //! feed of all their rooms, and keeps disconnecting and resuming on other nodes.
 
 mod follower;
-mod people;
+mod users;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
@@ -14,13 +14,13 @@ use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
 use self::follower::Follower;
-use super::asking::{Client, retry_until_status};
+use super::client::{Client, retry_until_status};
 use super::{RunContext, Workload};
+use crate::chat::messages;
 use crate::checker::Checker;
 use crate::checker::feeds::{DRAIN, FeedItem, Feeds as FeedChecker};
 use crate::history::{Entry, Kind};
 use crate::http::Call;
-use crate::workload::messages;
 
 const USERS: u64 = 10;
 const ROOMS: u64 = 3;
@@ -73,7 +73,7 @@ impl Workload for Feeds {
         let mut clients: Vec<BoxFuture<'static, Result<()>>> = Vec::new();
         for number in 0..USERS {
             let person = Client::new(stage, "feed-person", number);
-            clients.push(Box::pin(people::simulate_user(person, user(number), seqs.clone())));
+            clients.push(Box::pin(users::simulate_user(person, user(number), seqs.clone())));
             let (positions, client) = (self.positions.clone(), Client::new(stage, "feed-reader", number));
             clients.push(Box::pin(async move {
                 let mut follower = Follower::new(client, user(number), None);
@@ -83,7 +83,7 @@ impl Workload for Feeds {
                 Ok(())
             }));
         }
-        clients.push(Box::pin(people::ban(Client::new(stage, "feed-owner", 0))));
+        clients.push(Box::pin(users::ban(Client::new(stage, "feed-owner", 0))));
         clients
     }
 

@@ -13,7 +13,7 @@ use super::{LockParams, lock, lock_path};
 use crate::checker::locks::{ACQUIRE, Acquire, Granted, Holder, LockState, READ};
 use crate::history::{Entry, Kind};
 use crate::http::Call;
-use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
+use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply};
 
 /// The maximum pause between two attempts of a contender, and between two reads of the observer.
 const THINK: Duration = Duration::from_millis(60);

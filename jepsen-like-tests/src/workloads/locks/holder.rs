@@ -14,7 +14,7 @@ use crate::checker::locks::{FENCE, LOST, RELEASE, RENEW, TokenRequest};
 use crate::checker::updates::{ADD, Added, Addition};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response, encoded};
-use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
+use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply};
 
 /// The maximum number of actions while holding a lock.
 const ACTIONS_MAX: u64 = 4;

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use self::contender::Contender;
 use self::fence::Fence;
-use super::asking::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
+use super::client::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
 use super::{RunContext, Workload};
 use crate::checker::Checker;
 use crate::checker::locks::{DRAIN as DRAIN_LOCK, LockChecker};

@@ -4,10 +4,10 @@
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::is_long_run;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::json;
 

@@ -3,11 +3,11 @@
 
 use std::path::Path;
 
+use quorate_torture::chat::messages;
 use quorate_torture::cli;
 use quorate_torture::cluster::{Cluster, built_binary};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};

@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 use futures::future::join_all;
+use quorate_torture::chat::Chat;
 use quorate_torture::cluster::{Cluster, built_binary};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::Chat;
 
 use super::regular::Regular;
 use super::{FORMAT_1, FORMAT_2, Release, Unpacked, golden, provided};

@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
+use quorate_torture::chat::messages;
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Http, NoResponse, Response};
 use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
 

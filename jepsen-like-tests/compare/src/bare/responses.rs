@@ -13,7 +13,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 
 use crate::systems::{MESSAGES, Quorate};
-use crate::work::PAGE;
+use crate::workload::PAGE;
 
 /// The number of concurrent requests while fetching the responses.
 const AT_ONCE: usize = 16;

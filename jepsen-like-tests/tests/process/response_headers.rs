@@ -1,9 +1,9 @@
 //! Any node serves any request, and every response has headers that name the node, the leader, the term and the
 //! position.
 
+use quorate_torture::chat::{messages, page_of};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
-use quorate_torture::workload::{messages, page_of};
 use reqwest::Method;
 use serde_json::json;
 

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_torture::chat::{Chat, messages};
 use quorate_torture::cluster::{Cluster, Impairment, SyncCall, isolation};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::{Deadline, eventually};
-use quorate_torture::workload::{Chat, messages};
 use serde_json::json;
 
 use crate::WAIT_LIMIT;
@@ -17,7 +17,7 @@ const SILENT: Duration = Duration::from_millis(1500);
 
 #[test]
 fn isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space() {
-    let name = "faults_bite::nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room";
+    let name = "fault_effects::nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room";
     let Some(isolation) = isolation::inside_test(name) else {
         return;
     };

@@ -9,11 +9,11 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{OWNER, ROOMS, Seqs, USERS, room, user};
+use crate::chat::messages;
 use crate::checker::feeds::{BAN, RECEIPT};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response, encoded};
-use crate::workload::messages;
-use crate::workloads::asking::{ATTEMPT_TIMEOUT, Client, Reply};
+use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply};
 
 const THINK: Duration = Duration::from_millis(300);
 /// The maximum length of a ban, and the maximum pause between two bans.

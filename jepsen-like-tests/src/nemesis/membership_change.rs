@@ -9,8 +9,8 @@ use futures::future::join_all;
 use reqwest::Method;
 use serde_json::Value;
 
-use super::book::{Claim, ExitPolicy, MembershipGuard};
 use super::heal::check_for_exit;
+use super::registry::{Claim, ExitPolicy, MembershipGuard};
 use crate::cluster::{Cluster, NewNode, is_change_in_progress, node_of};
 use crate::http::Call;
 

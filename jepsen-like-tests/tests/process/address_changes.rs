@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use quorate_torture::chat::messages;
 use quorate_torture::cluster::{Cluster, Process, built_binary};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use quorate_torture::workload::messages;
 use serde_json::{Value, json};
 
 use crate::WAIT_LIMIT;

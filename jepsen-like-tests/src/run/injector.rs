@@ -8,9 +8,9 @@ use anyhow::Result;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::board::SharedStatus;
+use super::periods::{self, QUIET};
 use super::plan::Plan;
-use super::spells::{self, QUIET};
+use super::status::SharedStatus;
 use crate::history::History;
 use crate::nemesis::{ActiveFault, Fault};
 use crate::wait::eventually;
@@ -157,7 +157,7 @@ impl Injector {
 
     fn begun(&mut self, kind: &'static str, begun: ActiveFault, since_ns: u64) {
         let id = self.take_number();
-        spells::begin(self.history(), kind, id, &begun.what, &begun.nodes, since_ns);
+        periods::begin(self.history(), kind, id, &begun.what, &begun.nodes, since_ns);
         self.order.board.fault_started(id, format!("{kind}: {}", begun.what));
         self.kinds.insert(id, kind);
         let mut heal_now = self.heal_now.subscribe();
@@ -181,7 +181,7 @@ impl Injector {
             Ok(healed) => healed,
             Err(error) => return self.report_error(format!("a fault was not healed: {error}")),
         };
-        spells::heal(self.history(), kind, id, result.as_ref().err().cloned());
+        periods::heal(self.history(), kind, id, result.as_ref().err().cloned());
         self.order.board.fault_healed(id);
         self.kinds.remove(&id);
         if let Err(error) = result {
@@ -198,7 +198,7 @@ impl Injector {
     /// Runs a fault-free period, in which the cluster must acknowledge writes.
     async fn quiet(&mut self) {
         let id = self.take_number();
-        spells::begin(self.history(), QUIET, id, "", &[], self.history().now_ns());
+        periods::begin(self.history(), QUIET, id, "", &[], self.history().now_ns());
         let history = self.order.stage.history.clone();
         let goal = history.ended().written + QUIET_WRITES;
         let progress = eventually(
@@ -218,7 +218,7 @@ impl Injector {
             self.broken.stalls.push(format!("{error:#}"));
         }
         self.wait_until(Instant::now() + QUIET_TIME).await;
-        spells::heal(self.history(), QUIET, id, None);
+        periods::heal(self.history(), QUIET, id, None);
     }
 
     fn history(&self) -> &History {
