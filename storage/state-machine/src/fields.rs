@@ -166,10 +166,15 @@ pub fn text(value: &str) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks that RFC 3339 can represent the time.
+/// Checks that RFC 3339 can represent the time of a message.
 pub fn sent_at_ms(value: u64) -> Result<(), Rejection> {
+    time_ms("sent_at", value)
+}
+
+/// Checks that RFC 3339 can represent the time. `what` names the field in the error.
+pub(crate) fn time_ms(what: &str, value: u64) -> Result<(), Rejection> {
     if value > TIME_MS_MAX {
-        return Err(bad("sent_at is after the year 9999"));
+        return Err(bad(format!("{what} is after the year 9999")));
     }
     Ok(())
 }

@@ -64,7 +64,7 @@ impl Rules for BanUser {
         names::check("user", &self.user)?;
         let Some(ban) = &self.ban else { return Ok(()) };
         fields::optional(&ban.reason, fields::reason)?;
-        ban.until_ms.map_or(Ok(()), fields::sent_at_ms)
+        ban.until_ms.map_or(Ok(()), |until| fields::time_ms("until", until))
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
