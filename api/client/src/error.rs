@@ -9,10 +9,10 @@ pub enum Error {
     #[error("{}", refusal(.0))]
     Refused(Box<Problem>),
     /// A write may or may not have been applied. It is safe to retry with the idempotency key `key`: the write is
-    /// applied only once, and the retry gets the original response. `key` is `None` for writes that are
-    /// sent without one. Most of those, such as cluster changes, are safe to repeat as they are. To repeat a WebSocket
-    /// send, use the `client_id` that `detail` names.
-    #[error("the outcome is not known: {detail} ({})", repeat(key.as_deref()))]
+    /// applied only once, and the retry gets the original response. `key` is `None` for writes that are sent without
+    /// one, and `detail` then says whether and how they can be repeated. Most of those, such as cluster changes, are
+    /// safe to repeat as they are. A WebSocket send needs the same `client_id`.
+    #[error("the outcome is not known: {detail}{}", key_hint(key.as_deref()))]
     OutcomeUnknown { key: Option<String>, detail: String },
     /// No node could serve the call within the deadline. Nothing was applied.
     #[error("no node could serve the request: {detail}")]
@@ -52,11 +52,9 @@ impl Error {
     }
 }
 
-fn repeat(key: Option<&str>) -> String {
-    match key {
-        Some(key) => format!("safe to repeat with the idempotency key {key}"),
-        None => "safe to repeat".to_owned(),
-    }
+fn key_hint(key: Option<&str>) -> String {
+    key.map(|key| format!(" (safe to repeat with the idempotency key {key})"))
+        .unwrap_or_default()
 }
 
 /// Formats a refusal from its detail, or from its title if it has no detail.

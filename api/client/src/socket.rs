@@ -112,7 +112,7 @@ impl Socket {
         let (answer, answered) = oneshot::channel();
         let order = QueuedSend {
             id,
-            client_id,
+            client_id: client_id.clone(),
             frame: frame.into(),
             deadline,
             answer,
@@ -126,12 +126,15 @@ impl Socket {
         // Keep the sender until the response arrives, because the task ends when all senders are dropped.
         let answer = answered.await;
         drop(self.sends);
-        answer.unwrap_or_else(|_| {
-            Err(Error::OutcomeUnknown {
-                key: None,
-                detail: "the socket's task has ended".to_owned(),
-            })
-        })
+        answer.unwrap_or_else(|_| Err(outcome_unknown("the socket's task has ended", &client_id)))
+    }
+}
+
+/// Builds the error for a send that may have been applied. It names the `client_id`, which may be a generated one.
+fn outcome_unknown(detail: &str, client_id: &str) -> Error {
+    Error::OutcomeUnknown {
+        key: None,
+        detail: format!("{detail} (safe to repeat only with the client_id {client_id})"),
     }
 }
 

@@ -15,10 +15,18 @@ pub(super) fn error_after_refusal(request: &Request, error: Error, uncertain: bo
     if !uncertain || request.is_conclusive(problem.status) {
         return error;
     }
-    Error::OutcomeUnknown {
-        key: request.key().cloned(),
-        detail: format!("a retry was refused: {error}"),
-    }
+    outcome_unknown(request, format!("a retry was refused: {error}"))
+}
+
+/// Builds the error for a write that may have been applied. Without a key, the detail says whether to repeat it.
+fn outcome_unknown(request: &Request, detail: String) -> Error {
+    let key = request.key().cloned();
+    let detail = match key {
+        Some(_) => detail,
+        None if request.is_repeatable() => format!("{detail} (safe to repeat)"),
+        None => format!("{detail} (not safe to repeat: this request may still be applied after a later one)"),
+    };
+    Error::OutcomeUnknown { key, detail }
 }
 
 /// The last failure of each node. With one entry per node, the route's limit on nodes bounds its size.
@@ -64,10 +72,7 @@ pub(super) fn give_up(request: &Request, words: LastFailures, uncertain: bool, d
         format!("{within}: {detail}")
     };
     if uncertain {
-        return Error::OutcomeUnknown {
-            key: request.key().cloned(),
-            detail,
-        };
+        return outcome_unknown(request, detail);
     }
     Error::Unavailable { detail, problem }
 }

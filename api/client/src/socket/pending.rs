@@ -131,11 +131,7 @@ impl Pending {
     }
 
     fn unknown(&self, detail: String) -> Error {
-        let client_id = &self.send.client_id;
-        Error::OutcomeUnknown {
-            key: None,
-            detail: format!("{detail} (client_id {client_id})"),
-        }
+        super::outcome_unknown(&detail, &self.send.client_id)
     }
 
     /// Records an error response, and decides whether and where to retry.

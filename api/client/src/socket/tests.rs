@@ -249,7 +249,17 @@ async fn a_send_ends_with_its_deadline_and_says_what_is_known() {
     };
     let error = socket.send("hall", message).await.unwrap_err();
     assert!(matches!(error, Error::OutcomeUnknown { .. }), "{error}");
-    assert!(error.to_string().contains("client_id mine"), "{error}");
+    assert!(
+        error
+            .to_string()
+            .ends_with("(safe to repeat only with the client_id mine)"),
+        "{error}"
+    );
+
+    let socket = client(&[&node.url], short).socket();
+    let error = socket.send("hall", text("a")).await.unwrap_err().to_string();
+    assert!(error.contains("(safe to repeat only with the client_id "), "{error}");
+    assert!(!error.contains("(safe to repeat)"), "{error}");
 }
 
 #[tokio::test]

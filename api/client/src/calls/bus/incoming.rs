@@ -96,6 +96,8 @@ mod tests {
             .await
             .unwrap_err();
         assert!(error.outcome_unknown(), "{error}");
+        assert!(error.to_string().contains("(not safe to repeat: "), "{error}");
+        assert!(!error.to_string().contains("(safe to repeat"), "{error}");
         assert_eq!(node.received().iter().filter(|asked| asked.method == "POST").count(), 1);
     }
 }
