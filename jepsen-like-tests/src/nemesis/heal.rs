@@ -27,7 +27,7 @@ const DOCUMENTED_EXITS: [&str; 1] = ["the disk hangs, and nobody has taken leade
 
 /// Undoes all faults and waits until all nodes are ready and one is the leader.
 ///
-/// Call this after the last fault has started and each [`super::Begun`] has been healed, so that only background
+/// Call this after the last fault has started and each [`super::ActiveFault`] has been healed, so that only background
 /// repairs remain. A failed repair does not stop the others. All such failures are reported at the end.
 pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
     check_for_exits(cluster);

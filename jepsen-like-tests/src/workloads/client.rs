@@ -220,7 +220,8 @@ pub(super) fn first_node(stage: &RunContext) -> Result<u64> {
     stage.cluster.ids().first().copied().context("a cluster has nodes")
 }
 
-/// Retries the call until the response has this status, for at most `HEALTHY_TIMEOUT`. Use this only while no faults are active.
+/// Retries the call until the response has this status, for at most `HEALTHY_TIMEOUT`. Use this only while no faults
+/// are active.
 pub(super) async fn retry_until_status(stage: &RunContext, node: u64, call: Call, status: u16) -> Result<Response> {
     let asked = format!("{} {}", call.method, call.path);
     let until = Instant::now() + HEALTHY_TIMEOUT;

@@ -1,7 +1,7 @@
 //! The view of the on-disk state that apply and query use.
 //!
-//! Data in memory is read directly. Reads from a file run as blocking work (`block_in_place`), because a node has only one or
-//! two runtime threads and a disk may be slow. Scans skip the [gaps](super::gaps) that deleted rows leave.
+//! Data in memory is read directly. Reads from a file run as blocking work (`block_in_place`), because a node has only
+//! one or two runtime threads and a disk may be slow. Scans skip the [gaps](super::gaps) that deleted rows leave.
 
 use quorate_state_machine::engine::view::{Visitor, successor};
 use quorate_state_machine::{Fatal, View};

@@ -175,10 +175,10 @@ pub enum Topic {
     /// A hook was created, changed, paused or deleted.
     Hooks,
     /// The change feed has a change of this kind in the given room, or anywhere if the room is `None`. See
-    /// [`crate::feeds::changes::Follower`].
+    /// [`crate::feeds::changes::GetFollowerTopics`].
     Changes(Option<RoomId>, ChangeKind),
-    /// A revision was created whose number has this remainder modulo `WAKE_INTERVAL_REVISIONS`. This wakes followers of the feed
-    /// periodically.
+    /// A revision was created whose number has this remainder modulo `WAKE_INTERVAL_REVISIONS`. This wakes followers of
+    /// the feed periodically.
     Remainder(u64),
 }
 

@@ -217,7 +217,7 @@ impl Connection {
         })
     }
 
-    /// Buffers a frame, which the next [`Line::hear`] flushes. The number of requests in flight bounds the buffer.
+    /// Buffers a frame, which the next [`Line::recv`] flushes. The number of requests in flight bounds the buffer.
     fn put(&mut self, frame: Utf8Bytes) {
         self.unflushed = true;
         // An error here also fails the next read, and is handled there.

@@ -1,8 +1,9 @@
 //! The feed checker. It verifies that a client that follows a user feed reaches the state that the API's reads return,
 //! and that a user gets no events from a room while banned from it.
 //!
-//! Each user has one client, whose overviews and events are [folded](FeedState) into a state as the manual recommends. At
-//! the end, that state must match the overview, and the overview's unread counts must match the messages in the rooms.
+//! Each user has one client, whose overviews and events are [folded](FeedState) into a state as the manual recommends.
+//! At the end, that state must match the overview, and the overview's unread counts must match the messages in the
+//! rooms.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|

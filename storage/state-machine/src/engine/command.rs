@@ -60,8 +60,8 @@ pub struct EntryMeta {
     pub wall_ms: u64,
 }
 
-/// One Raft entry. Its commands were already encoded (see [`crate::engine::codec`]) by the nodes that received them, so packing
-/// and forwarding only copy bytes.
+/// One Raft entry. Its commands were already encoded (see [`crate::engine::codec`]) by the nodes that received them, so
+/// packing and forwarding only copy bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, BorrowDecode)]
 pub struct PackedEntry<'a> {
     pub meta: EntryMeta,

@@ -1,5 +1,5 @@
-//! The stored values, each prefixed with its kind and form (see [`crate::engine::codec`]). Rows hold ids where entities hold
-//! names. Add a new field as a [`Since`]. Any other change to a row fails the golden tests in `rows/tests.rs`.
+//! The stored values, each prefixed with its kind and form (see [`crate::engine::codec`]). Rows hold ids where entities
+//! hold names. Add a new field as a [`Since`]. Any other change to a row fails the golden tests in `rows/tests.rs`.
 //!
 //! An older build reads [`SystemRow`], [`VersionRow`] and [`TimersRow`] before it knows that it is too old for the
 //! state. These rows never get new fields, so that the build can still report the problem.

@@ -223,7 +223,8 @@ impl Rules for SettleDeliveries {
     }
 }
 
-/// Checks whether a take is worth proposing. [`changes::Follower`] gives the topics that signal when to check again.
+/// Checks whether a take is worth proposing. [`changes::GetFollowerTopics`] gives the topics that signal when to check
+/// again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peek {
     pub queue: Queue,

@@ -1,5 +1,5 @@
-//! The words of refusals as the first release stores them. Never edit any: nodes of different builds must store the same
-//! bytes while the cluster version is below 4. New words go into `Refusal::text`.
+//! The words of refusals as the first release stores them. Never edit any: nodes of different builds must store the
+//! same bytes while the cluster version is below 4. New words go into `Refusal::text`.
 
 use super::{EntityKind, PrivilegedAction, Refusal, RoomAction};
 
