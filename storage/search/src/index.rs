@@ -3,11 +3,11 @@
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_state_machine::search::Text;
+use quorate_state_machine::chat::search::Text;
 use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, TextFieldIndexing, TextOptions};
 use tantivy::{IndexSettings, ReloadPolicy, Searcher, TantivyDocument};
 
-use crate::folder::IndexDirectory;
+use crate::directory::IndexDirectory;
 use crate::words::WordTokenizer;
 
 pub(crate) const WORDS: Field = Field::from_field_id(0);

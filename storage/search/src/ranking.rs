@@ -5,14 +5,14 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::time::Instant;
 
-use quorate_state_machine::search::{MessageId, Scope};
+use quorate_state_machine::chat::search::{MessageId, Scope};
 use quorate_state_machine::{RoomId, Seq};
 use tantivy::query::{Bm25StatisticsProvider, EnableScoring, PhraseQuery, Query, Scorer, TermQuery, Weight};
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
 
 use crate::index::{COLUMNS, WORDS};
-use crate::wanted::SearchQuery;
+use crate::query::SearchQuery;
 
 /// The maximum number of query words that are looked up in the index, as each costs memory and time. Further words are
 /// only checked against the texts of the suggested messages.

@@ -4,8 +4,9 @@
 //! A malformed value is a `BadRequest`. A value that is too long is `TooLarge` for content (text, attributes) and
 //! `BadRequest` for a label.
 
-use crate::command::Patch;
-use crate::files::FileId;
+use crate::chat::files::FileId;
+use crate::engine::command::Patch;
+use crate::engine::rejection::{Code, Rejection};
 use crate::limits::{
     ATTRIBUTES_BYTES_MAX, AVATAR_BYTES_MAX, DEVICE_BYTES_MAX, DISPLAY_NAME_BYTES_MAX, EMAIL_BYTES_MAX,
     ISSUER_BYTES_MAX, KEY_BYTES_MAX, KIND_BYTES_MAX, LOCK_DATA_BYTES_MAX, LOCK_OWNER_BYTES_MAX, LOCK_TTL_MS_MAX,
@@ -13,7 +14,6 @@ use crate::limits::{
     SESSION_TTL_MS_MIN, SUBJECT_BYTES_MAX, TEXT_BYTES_MAX, TIME_MS_MAX, TITLE_BYTES_MAX,
 };
 use crate::names;
-use crate::rejection::{Code, Rejection};
 
 fn bad(detail: impl Into<String>) -> Rejection {
     Rejection::new(Code::BadRequest, detail)
@@ -166,10 +166,15 @@ pub fn text(value: &str) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks that RFC 3339 can represent the time.
+/// Checks that RFC 3339 can represent the time of a message.
 pub fn sent_at_ms(value: u64) -> Result<(), Rejection> {
+    time_ms("sent_at", value)
+}
+
+/// Checks that RFC 3339 can represent the time. `what` names the field in the error.
+pub(crate) fn time_ms(what: &str, value: u64) -> Result<(), Rejection> {
     if value > TIME_MS_MAX {
-        return Err(bad("sent_at is after the year 9999"));
+        return Err(bad(format!("{what} is after the year 9999")));
     }
     Ok(())
 }

@@ -19,8 +19,8 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error as WsError, Message, Utf8Bytes};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
+use super::fixture::Fixture;
 use super::http::{CONNECT_TIMEOUT, CONNECTION_LOST, Http, NO_CONNECTION, refusal_fault};
-use super::stage::Fixture;
 use crate::target::Fault;
 
 /// The capacity of each socket's request queue. If it is full, the caller waits, which counts towards its latency.
@@ -217,7 +217,7 @@ impl Connection {
         })
     }
 
-    /// Buffers a frame, which the next [`Line::hear`] flushes. The number of requests in flight bounds the buffer.
+    /// Buffers a frame, which the next [`Line::recv`] flushes. The number of requests in flight bounds the buffer.
     fn put(&mut self, frame: Utf8Bytes) {
         self.unflushed = true;
         // An error here also fails the next read, and is handled there.

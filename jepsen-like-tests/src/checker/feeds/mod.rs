@@ -1,8 +1,9 @@
 //! The feed checker. It verifies that a client that follows a user feed reaches the state that the API's reads return,
 //! and that a user gets no events from a room while banned from it.
 //!
-//! Each user has one client, whose overviews and events are [folded](FeedState) into a state as the manual recommends. At
-//! the end, that state must match the overview, and the overview's unread counts must match the messages in the rooms.
+//! Each user has one client, whose overviews and events are [folded](FeedState) into a state as the manual recommends.
+//! At the end, that state must match the overview, and the overview's unread counts must match the messages in the
+//! rooms.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
@@ -13,7 +14,7 @@
 //! | `feed.rooms.drain` | user | | `ok`: the rooms of the overview, at the end of the run |
 //! | `feed.drain` | room | | `ok`: all its messages, at the end of the run |
 
-mod fold;
+mod client_model;
 #[cfg(test)]
 mod tests;
 
@@ -21,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
 
-pub use self::fold::{FeedItem, FeedState};
+pub use self::client_model::{FeedItem, FeedState};
 use super::operation::Outcome;
 use super::pairs::pairs;
 use super::{Checker, Findings};

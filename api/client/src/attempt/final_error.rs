@@ -1,0 +1,83 @@
+//! Chooses the error for a failed call: refused, outcome unknown, or unavailable.
+
+use std::time::Duration;
+
+use super::{Request, Retry};
+use crate::error::Error;
+
+/// Returns the final error for a refused attempt. If an earlier attempt may have been applied, the refusal is
+/// conclusive only when the node looked up the idempotency key and so returned the original result. Refusals before
+/// that lookup, and nearly all refusals of requests without a key, leave the outcome unknown.
+pub(super) fn error_after_refusal(request: &Request, error: Error, uncertain: bool) -> Error {
+    let Error::Refused(problem) = &error else {
+        return error;
+    };
+    if !uncertain || request.is_conclusive(problem.status) {
+        return error;
+    }
+    outcome_unknown(request, format!("a retry was refused: {error}"))
+}
+
+/// Builds the error for a write that may have been applied. Without a key, the detail says whether to repeat it.
+fn outcome_unknown(request: &Request, detail: String) -> Error {
+    let key = request.key().cloned();
+    let detail = match key {
+        Some(_) => detail,
+        None if request.is_repeatable() => format!("{detail} (safe to repeat)"),
+        None => format!("{detail} (not safe to repeat: this request may still be applied after a later one)"),
+    };
+    Error::OutcomeUnknown { key, detail }
+}
+
+/// The last failure of each node. With one entry per node, the route's limit on nodes bounds its size.
+#[derive(Default)]
+pub(super) struct LastFailures(Vec<(usize, Retry)>);
+
+impl LastFailures {
+    pub(super) fn record(&mut self, node: usize, again: Retry) {
+        let spoke_before = self.0.iter().any(|(other, _)| *other == node);
+        // An attempt cut short by the deadline says nothing new about the node.
+        if again.cut_short && spoke_before {
+            return;
+        }
+        self.0.retain(|(other, _)| *other != node);
+        self.0.push((node, again));
+    }
+
+    /// Returns whether the certificates of all `nodes` nodes were rejected.
+    pub(super) fn are_untrusted(&self, nodes: usize) -> bool {
+        self.0.len() == nodes && self.0.iter().all(|(_, again)| again.untrusted)
+    }
+
+    /// Returns the latest failure, preferring one with a response. The reason why a live node cannot serve is more
+    /// useful than the fact that another node is down.
+    fn best(mut self) -> Option<Retry> {
+        let answered = self.0.iter().rposition(|(_, again)| again.problem.is_some());
+        let best = answered.or(self.0.len().checked_sub(1))?;
+        Some(self.0.swap_remove(best).1)
+    }
+}
+
+pub(super) fn give_up(request: &Request, words: LastFailures, uncertain: bool, deadline: Duration) -> Error {
+    let best = words.best();
+    let untrusted = best.as_ref().is_some_and(|again| again.untrusted);
+    let (detail, problem) = best.map_or((String::new(), None), |again| (again.detail, again.problem));
+    let within = format!("no result in {}", seconds(deadline));
+    let detail = if detail.is_empty() {
+        within
+    } else if untrusted {
+        // More time would not have helped.
+        detail
+    } else {
+        format!("{within}: {detail}")
+    };
+    if uncertain {
+        return outcome_unknown(request, detail);
+    }
+    Error::Unavailable { detail, problem }
+}
+
+/// Formats a duration in seconds, rounded to hundredths.
+fn seconds(time: Duration) -> String {
+    format!("{} s", (time.as_secs_f64() * 100.0).round() / 100.0)
+}

@@ -1,0 +1,182 @@
+//! Signing in with a JSON Web Token from another system.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::sessions::{NewSession, Session};
+use crate::attempt::{Request, decode};
+use crate::calls::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{present, schema};
+
+/// A request to sign in with a JSON Web Token. It may gain fields, so create it with [`JwtSession::new`].
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct JwtSession {
+    #[schemars(with = "schema::Jwt")]
+    pub jwt: String,
+    /// A label for the session, such as the name of the device.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Device")]
+    pub device: Option<String>,
+}
+
+impl JwtSession {
+    pub fn new(jwt: impl Into<String>) -> Self {
+        Self {
+            jwt: jwt.into(),
+            device: None,
+        }
+    }
+}
+
+/// Omits the token.
+impl std::fmt::Debug for JwtSession {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("JwtSession")
+            .field("device", &self.device)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A request to sign in, with either a password or a JSON Web Token.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(try_from = "AnySession")]
+#[schemars(!try_from, untagged)]
+pub enum SignIn {
+    Password(NewSession),
+    Jwt(JwtSession),
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AnySession {
+    #[serde(default, deserialize_with = "present")]
+    user: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    password: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    jwt: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    device: Option<String>,
+}
+
+impl TryFrom<AnySession> for SignIn {
+    type Error = &'static str;
+
+    fn try_from(any: AnySession) -> Result<Self, Self::Error> {
+        let AnySession {
+            user,
+            password,
+            jwt,
+            device,
+        } = any;
+        match (user, password, jwt) {
+            (Some(user), Some(password), None) => Ok(Self::Password(NewSession { user, password, device })),
+            (None, None, Some(jwt)) => Ok(Self::Jwt(JwtSession { jwt, device })),
+            (None, None, None) => Err("missing fields `user` and `password`, or `jwt`"),
+            (None, _, None) => Err("missing field `user`"),
+            (_, None, None) => Err("missing field `password`"),
+            (_, _, Some(_)) => Err("`jwt` cannot be combined with `user` or `password`"),
+        }
+    }
+}
+
+/// A user's identity in another sign-in system.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Identity {
+    /// The `iss` claim of the system's tokens.
+    #[schemars(with = "schema::Issuer")]
+    pub issuer: String,
+    /// The `sub` claim, which identifies the user in that system.
+    #[schemars(with = "schema::Subject")]
+    pub subject: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct IdentityList {
+    pub identities: Vec<Identity>,
+}
+
+/// An identity to link to a user. Users prove it with a JSON Web Token; admins may give the issuer and subject
+/// directly.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(try_from = "AnyIdentity", untagged)]
+#[schemars(!try_from)]
+pub enum NewIdentity {
+    Said(Identity),
+    Proven(IdentityProof),
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct IdentityProof {
+    #[schemars(with = "schema::Jwt")]
+    pub jwt: String,
+}
+
+/// Omits the token.
+impl std::fmt::Debug for IdentityProof {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("IdentityProof(…)")
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AnyIdentity {
+    #[serde(default, deserialize_with = "present")]
+    issuer: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    subject: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    jwt: Option<String>,
+}
+
+impl TryFrom<AnyIdentity> for NewIdentity {
+    type Error = &'static str;
+
+    fn try_from(any: AnyIdentity) -> Result<Self, Self::Error> {
+        match (any.issuer, any.subject, any.jwt) {
+            (Some(issuer), Some(subject), None) => Ok(Self::Said(Identity { issuer, subject })),
+            (None, None, Some(jwt)) => Ok(Self::Proven(IdentityProof { jwt })),
+            _ => Err("give `jwt`, or `issuer` and `subject`"),
+        }
+    }
+}
+
+impl Client {
+    /// Signs in with a JSON Web Token from an issuer that the nodes are configured to trust. If this client already has
+    /// a session token, that session is extended. Pass the returned token to [`Client::with_token`].
+    pub async fn sign_in_by_jwt(&self, session: &JwtSession) -> Result<Session, Error> {
+        // A retry may create a second session. Nobody has the first one's token, and it simply expires.
+        let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    /// Returns the external identities with which the user can sign in.
+    pub async fn identities(&self, user: &str) -> Result<IdentityList, Error> {
+        self.read(path(&["users", user, "identities"])?).await
+    }
+
+    /// Links an external identity to the user, so that the user can sign in with it.
+    pub async fn add_identity(&self, user: &str, identity: &NewIdentity) -> Result<(), Error> {
+        let path = path(&["users", user, "identities"])?;
+        self.write_body_no_content(Method::POST, path, json(identity)).await
+    }
+
+    /// Unlinks an external identity from the user. Existing sessions stay valid.
+    pub async fn remove_identity(&self, user: &str, identity: &Identity) -> Result<(), Error> {
+        let query = [
+            ("issuer", Some(identity.issuer.clone())),
+            ("subject", Some(identity.subject.clone())),
+        ];
+        let path = with_query(path(&["users", user, "identities"])?, &query);
+        self.write_no_content(Method::DELETE, path).await
+    }
+}

@@ -1,0 +1,194 @@
+//! Push notifications: devices and settings.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::de::{DeserializeOwned, Error as _};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::calls::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{Attributes, present, schema, string_enum};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PushKey {
+    /// The key in base64url, to use as `applicationServerKey` in a browser's subscription.
+    pub public_key: String,
+}
+
+/// The destination of a device's notifications. Set either `url` or `web_push`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct PushTarget {
+    /// The URL of a web hook, to which each notification is posted as JSON.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub url: Option<String>,
+    #[serde(default, deserialize_with = "object", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "WebPush")]
+    pub web_push: Option<WebPush>,
+}
+
+impl PushTarget {
+    pub fn web_hook(url: impl Into<String>) -> Self {
+        Self {
+            url: Some(url.into()),
+            web_push: None,
+        }
+    }
+
+    pub fn web_push(subscription: WebPush) -> Self {
+        Self {
+            url: None,
+            web_push: Some(subscription),
+        }
+    }
+}
+
+/// The result of a browser's `PushSubscription.toJSON()`. Other fields are ignored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WebPush {
+    pub endpoint: String,
+    #[serde(deserialize_with = "object")]
+    pub keys: WebPushKeys,
+}
+
+/// The keys of a Web Push subscription, both in base64url.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WebPushKeys {
+    pub p256dh: String,
+    pub auth: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum DeviceKind {
+    WebHook,
+    WebPush,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PushDevice {
+    #[schemars(with = "schema::Name")]
+    pub device: String,
+    pub kind: DeviceKind,
+    /// The URL of the web hook, or the endpoint of the Web Push subscription.
+    pub url: String,
+    /// The device is removed when this session ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Rev")]
+    pub session: Option<u64>,
+    #[schemars(with = "schema::Time")]
+    pub created_at: String,
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DeviceList {
+    pub devices: Vec<PushDevice>,
+}
+
+/// The messages that trigger a notification. `mentions` also includes all messages in direct rooms.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum NotificationLevel {
+    All,
+    #[default]
+    Mentions,
+    Nothing,
+}
+
+string_enum!(NotificationLevel { "all" => All, "mentions" => Mentions, "nothing" => Nothing });
+
+/// A daily period without notifications. It may span midnight.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct QuietHours {
+    /// The start time, such as `22:00`.
+    pub from: String,
+    /// The end time, such as `07:00`.
+    pub to: String,
+    /// The time zone, such as `Europe/Berlin`.
+    pub time_zone: String,
+}
+
+/// The notification settings for all of a user's devices.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NotificationSettings {
+    pub level: NotificationLevel,
+    #[serde(default, deserialize_with = "object", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "QuietHours")]
+    pub quiet_hours: Option<QuietHours>,
+}
+
+/// The payload that a device receives.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notification {
+    /// The notification's id, which is the same on all of the user's devices.
+    pub id: String,
+    /// The user who is notified.
+    pub user: String,
+    pub room: String,
+    /// The room's title.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    pub seq: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub thread: Option<u64>,
+    pub sender: String,
+    /// The first 200 characters of the message, followed by `…` if it is longer.
+    pub text: String,
+    pub reason: NotificationReason,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum NotificationReason {
+    Mention,
+    Direct,
+    Message,
+}
+
+/// Deserializes only from a JSON object. By default, serde also reads a struct from an array and an option from null.
+fn object<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Result<T, D::Error> {
+    serde_json::from_value(Attributes::deserialize(deserializer)?.into()).map_err(D::Error::custom)
+}
+
+impl Client {
+    /// Returns the public key that browsers need to subscribe. It never changes.
+    pub async fn push_key(&self) -> Result<PushKey, Error> {
+        self.read(path(&["push", "key"])?).await
+    }
+
+    /// Returns the devices that receive the caller's notifications.
+    pub async fn devices(&self) -> Result<DeviceList, Error> {
+        self.read(path(&["me", "devices"])?).await
+    }
+
+    /// Registers a device to receive the caller's notifications until this client's session ends.
+    pub async fn put_device(&self, device: &str, target: &PushTarget) -> Result<(), Error> {
+        let path = path(&["me", "devices", device, "push"])?;
+        self.write_body_no_content(Method::PUT, path, json(target)).await
+    }
+
+    pub async fn delete_device(&self, device: &str) -> Result<(), Error> {
+        let path = path(&["me", "devices", device, "push"])?;
+        self.write_no_content(Method::DELETE, path).await
+    }
+
+    pub async fn notification_settings(&self) -> Result<NotificationSettings, Error> {
+        self.read(path(&["me", "notifications"])?).await
+    }
+
+    /// Replaces all of the caller's notification settings.
+    pub async fn put_notification_settings(&self, settings: &NotificationSettings) -> Result<(), Error> {
+        let path = path(&["me", "notifications"])?;
+        self.write_body_no_content(Method::PUT, path, json(settings)).await
+    }
+}

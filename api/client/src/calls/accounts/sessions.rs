@@ -1,0 +1,106 @@
+//! Signing in and out.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::attempt::{Request, decode};
+use crate::calls::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{present, schema};
+
+/// A request to sign in with a password.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewSession {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    #[schemars(with = "schema::Password")]
+    pub password: String,
+    /// A label for the session, such as the name of the device.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Device")]
+    pub device: Option<String>,
+}
+
+/// Omits the password.
+impl std::fmt::Debug for NewSession {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("NewSession")
+            .field("user", &self.user)
+            .field("device", &self.device)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A new session. Its token is not shown again.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Session {
+    pub token: String,
+    /// The session's id, with which another session can end it. Older nodes do not send it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session: Option<u64>,
+    pub expires_at: String,
+    pub user: String,
+}
+
+/// Omits the token.
+impl std::fmt::Debug for Session {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Session")
+            .field("user", &self.user)
+            .field("session", &self.session)
+            .field("expires_at", &self.expires_at)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A session without its token.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SessionInfo {
+    pub session: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Device")]
+    pub device: Option<String>,
+    #[schemars(with = "schema::Time")]
+    pub created_at: String,
+    pub expires_in_ms: u64,
+    /// Whether this is the session that made the request.
+    pub current: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SessionList {
+    pub sessions: Vec<SessionInfo>,
+}
+
+impl Client {
+    /// Signs in with a password. Pass the returned token to [`Client::with_token`]. If this client already has a token,
+    /// that token must be valid.
+    pub async fn sign_in(&self, session: &NewSession) -> Result<Session, Error> {
+        // A retry may create a second session. Nobody has the first one's token, and it simply expires.
+        let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    /// Returns the caller's sessions. Root can pass `user` to list another user's.
+    pub async fn sessions(&self, user: Option<&str>) -> Result<SessionList, Error> {
+        let query = [("user", user.map(str::to_owned))];
+        self.read(with_query(path(&["sessions"])?, &query)).await
+    }
+
+    /// Ends one of the caller's sessions. Root can pass `user` to end another user's.
+    pub async fn end_session(&self, user: Option<&str>, session: u64) -> Result<(), Error> {
+        let query = [("user", user.map(str::to_owned))];
+        let path = with_query(path(&["sessions", &session.to_string()])?, &query);
+        self.write_no_content(Method::DELETE, path).await
+    }
+
+    /// Ends the session that this client's token belongs to.
+    pub async fn sign_out(&self) -> Result<(), Error> {
+        let request = Request::sign_out(path(&["sessions", "current"])?);
+        self.execute(&request).await.map(drop)
+    }
+}

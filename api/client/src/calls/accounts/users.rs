@@ -1,0 +1,132 @@
+//! Users.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{Attributes, present, schema, string_enum};
+
+/// A user's role in the whole store, as opposed to a role in a room.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum UserRole {
+    #[default]
+    User,
+    /// A program, such as a bot. It has a user's rights, and may also use the bus (the change feed, hooks and so on).
+    Service,
+    /// An administrator, with the same rights as root.
+    Admin,
+}
+
+string_enum!(UserRole { "user" => User, "service" => Service, "admin" => Admin });
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct User {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    pub id: u64,
+    #[schemars(with = "schema::DisplayName")]
+    pub display_name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Email")]
+    pub email: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+    #[schemars(with = "schema::Time")]
+    pub created_at: String,
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+    #[serde(default)]
+    pub role: UserRole,
+    /// The URL of a picture, or the id of an uploaded file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Avatar>")]
+    pub avatar: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewUser {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::DisplayName")]
+    pub display_name: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Email")]
+    pub email: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Password")]
+    pub password: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct UserList {
+    pub users: Vec<User>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// The identity of the caller.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Me {
+    /// The user's name, or `root` for the built-in administrator, whose role is `admin`.
+    pub user: String,
+    /// The user's id, or 0 for root.
+    pub id: u64,
+    /// The id of the session that made the request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub session: Option<u64>,
+    pub role: UserRole,
+}
+
+impl Client {
+    pub async fn create_user(&self, user: &NewUser) -> Result<User, Error> {
+        self.write(Method::POST, path(&["users"])?, Some(json(user))).await
+    }
+
+    /// Returns the user that this client acts as.
+    pub async fn me(&self) -> Result<Me, Error> {
+        self.read(path(&["me"])?).await
+    }
+
+    pub async fn user(&self, user: &str) -> Result<User, Error> {
+        self.read(path(&["users", user])?).await
+    }
+
+    /// Returns one page of users, sorted by name. `limit` is 1 to 500.
+    pub async fn users(&self, limit: u32, cursor: Option<&str>) -> Result<UserList, Error> {
+        self.read(list(path(&["users"])?, limit, cursor)).await
+    }
+
+    /// Looks up users by name or id, at most 100 in total. Users that do not exist are left out.
+    pub async fn find_users(&self, names: &[&str], ids: &[u64]) -> Result<Vec<User>, Error> {
+        if names.is_empty() && ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let names = names.iter().map(|name| ("name", Some((*name).to_owned())));
+        let ids = ids.iter().map(|id| ("id", Some(id.to_string())));
+        let wanted: Vec<_> = names.chain(ids).collect();
+        let list: UserList = self.read(with_query(path(&["users"])?, &wanted)).await?;
+        Ok(list.users)
+    }
+
+    /// Updates a user with a JSON Merge Patch (RFC 7396).
+    pub async fn update_user(&self, user: &str, patch: &serde_json::Value) -> Result<User, Error> {
+        self.write(Method::PATCH, path(&["users", user])?, Some(json(patch)))
+            .await
+    }
+
+    pub async fn delete_user(&self, user: &str) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["users", user])?).await
+    }
+}

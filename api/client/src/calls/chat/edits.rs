@@ -1,0 +1,92 @@
+//! Editing and redacting messages.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{Mentions, Message, schema};
+
+/// The new text of a message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MessageEdit {
+    #[schemars(with = "schema::Text")]
+    pub text: String,
+}
+
+/// An earlier text of a message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MessageRevision {
+    /// The store revision at which this text was written.
+    pub rev: u64,
+    pub text: String,
+    /// The time of the send or edit that wrote this text.
+    pub at: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RevisionList {
+    /// The earlier texts, oldest first.
+    pub revisions: Vec<MessageRevision>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// The `edit` event of a stream.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Edited {
+    pub room: String,
+    pub seq: u64,
+    /// The revision of this edit. The message may have been edited again since.
+    pub rev: u64,
+    /// The message's text when the event is delivered. Absent if the message has since been redacted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// The time of the message's last edit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub edited_at: Option<String>,
+    /// The users that the message currently mentions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mentions: Option<Mentions>,
+}
+
+/// The `redact` event of a stream.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Redacted {
+    pub room: String,
+    pub seq: u64,
+    pub rev: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redacted_at: Option<String>,
+}
+
+impl Client {
+    /// Replaces a message's text and returns the updated message. The earlier text is kept as a revision.
+    pub async fn edit(&self, room: &str, seq: u64, text: &str) -> Result<Message, Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
+        let body = json(&MessageEdit { text: text.to_owned() });
+        self.write(Method::PATCH, path, Some(body)).await
+    }
+
+    /// Permanently removes a message's content and its earlier texts.
+    pub async fn redact(&self, room: &str, seq: u64) -> Result<(), Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
+        self.write_no_content(Method::DELETE, path).await
+    }
+
+    /// Returns one page of a message's earlier texts, oldest first. `limit` is 1 to 500.
+    pub async fn revisions(
+        &self,
+        room: &str,
+        seq: u64,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<RevisionList, Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "revisions"])?;
+        self.read(list(path, limit, cursor)).await
+    }
+}

@@ -1,0 +1,229 @@
+//! Moderation: bans, invitations, bulk redactions and reports.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{Message, RoomKind, present, schema};
+
+/// The duration and reason of a ban. It may gain fields, so start from the default value.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewBan {
+    /// The time at which the ban ends. If absent, the ban is permanent.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::GivenTime")]
+    pub until: Option<String>,
+    /// The reason for the ban, which the banned user can read too.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Title")]
+    pub reason: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Ban {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    /// The user who issued the ban.
+    pub by: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Time")]
+    pub until: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BanList {
+    pub bans: Vec<Ban>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// A room to which the caller is invited.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Invitation {
+    #[schemars(with = "schema::Name")]
+    pub room: String,
+    pub kind: RoomKind,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Title")]
+    pub title: Option<String>,
+    /// The user who sent the invitation.
+    pub by: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct InvitationList {
+    pub invitations: Vec<Invitation>,
+}
+
+/// A user who is invited to a room.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Invited {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    pub by: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct InvitedList {
+    pub invited: Vec<Invited>,
+}
+
+/// A request to redact one user's messages in a room. Set either `sender` or `sender_id`. It may gain fields, so start
+/// from the default value.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewRedactions {
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub sender: Option<String>,
+    /// The sender's user id, which also works for a deleted user.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub sender_id: Option<u64>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Seq")]
+    pub after: Option<u64>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Seq")]
+    pub before: Option<u64>,
+}
+
+/// The progress of redacting one user's messages in a room.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Redactions {
+    /// The sender's name. Absent if the user was deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub sender: Option<String>,
+    pub sender_id: u64,
+    pub by: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+    /// The number of messages redacted so far.
+    pub redacted: u64,
+    pub done: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RedactionsList {
+    pub redactions: Vec<Redactions>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewReport {
+    #[schemars(with = "schema::Title")]
+    pub reason: String,
+}
+
+/// A user's report about a message.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Report {
+    /// The report's id.
+    pub report: u64,
+    #[schemars(with = "schema::Name")]
+    pub room: String,
+    #[schemars(with = "schema::MessageSeq")]
+    pub seq: u64,
+    pub by: String,
+    pub reason: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+    /// The message in its current state. Absent if it no longer exists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<Message>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ReportList {
+    /// The open reports, oldest first.
+    pub reports: Vec<Report>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+impl Client {
+    /// Bans a user from a room. The user loses membership and can neither read nor write there.
+    pub async fn ban(&self, room: &str, user: &str, ban: &NewBan) -> Result<(), Error> {
+        let path = path(&["rooms", room, "bans", user])?;
+        self.write_body_no_content(Method::PUT, path, json(ban)).await
+    }
+
+    /// Lifts a user's ban.
+    pub async fn unban(&self, room: &str, user: &str) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["rooms", room, "bans", user])?)
+            .await
+    }
+
+    /// Returns one page of a room's bans. `limit` is 1 to 500.
+    pub async fn bans(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<BanList, Error> {
+        self.read(list(path(&["rooms", room, "bans"])?, limit, cursor)).await
+    }
+
+    /// Invites a user to a room. The user can then join with [`Client::put_member`].
+    pub async fn invite(&self, room: &str, user: &str) -> Result<(), Error> {
+        self.write_no_content(Method::PUT, path(&["rooms", room, "invitations", user])?)
+            .await
+    }
+
+    /// Withdraws or declines an invitation.
+    pub async fn uninvite(&self, room: &str, user: &str) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["rooms", room, "invitations", user])?)
+            .await
+    }
+
+    /// Returns the users who are invited to a room.
+    pub async fn invited(&self, room: &str) -> Result<InvitedList, Error> {
+        self.read(path(&["rooms", room, "invitations"])?).await
+    }
+
+    /// Returns the rooms to which the caller is invited.
+    pub async fn invitations(&self) -> Result<InvitationList, Error> {
+        self.read(path(&["me", "invitations"])?).await
+    }
+
+    /// Starts redacting one user's messages in a room, in the background.
+    pub async fn redact_all_of(&self, room: &str, whose: &NewRedactions) -> Result<(), Error> {
+        let path = path(&["rooms", room, "redactions"])?;
+        self.write_body_no_content(Method::POST, path, json(whose)).await
+    }
+
+    /// Returns the progress of the room's bulk redactions.
+    pub async fn redactions(&self, room: &str) -> Result<RedactionsList, Error> {
+        self.read(path(&["rooms", room, "redactions"])?).await
+    }
+
+    /// Reports a message to the admins.
+    pub async fn report(&self, room: &str, seq: u64, reason: &str) -> Result<(), Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "reports"])?;
+        let body = json(&NewReport {
+            reason: reason.to_owned(),
+        });
+        self.write_body_no_content(Method::POST, path, body).await
+    }
+
+    /// Returns one page of open reports, oldest first. Requires an admin. `limit` is 1 to 500.
+    pub async fn reports(&self, limit: u32, cursor: Option<&str>) -> Result<ReportList, Error> {
+        self.read(list(path(&["reports"])?, limit, cursor)).await
+    }
+
+    /// Closes a report that has been dealt with.
+    pub async fn close_report(&self, report: u64) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["reports", &report.to_string()])?)
+            .await
+    }
+}

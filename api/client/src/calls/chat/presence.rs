@@ -1,0 +1,84 @@
+//! Typing indicators and presence.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::attempt::Request;
+use crate::calls::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{present, schema, string_enum};
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum PresenceState {
+    /// The user is following their feed, or was within the last minute.
+    #[default]
+    Online,
+    /// The user has set their state to away.
+    Away,
+    Offline,
+}
+
+string_enum!(PresenceState { "online" => Online, "away" => Away, "offline" => Offline });
+
+/// The presence that the caller sets. It may gain fields, so start from the default value.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewPresence {
+    pub state: PresenceState,
+    /// A status text, such as `in a meeting`.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::DisplayName")]
+    pub status: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Presence {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    pub state: PresenceState,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::DisplayName")]
+    pub status: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PresenceList {
+    pub presence: Vec<Presence>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Typing {
+    pub typing: bool,
+}
+
+impl Client {
+    /// Sets whether the caller is typing in a room. It expires after 6 seconds, so repeat the call every 3 seconds.
+    pub async fn typing(&self, room: &str, typing: bool) -> Result<(), Error> {
+        let path = path(&["rooms", room, "typing"])?;
+        let request = Request::idempotent(Method::PUT, path, Some(json(&Typing { typing })));
+        self.execute(&request).await.map(drop)
+    }
+
+    /// Sets the caller's presence. It lasts until a minute after the caller's last feed closes.
+    pub async fn put_presence(&self, presence: &NewPresence) -> Result<(), Error> {
+        let request = Request::idempotent(Method::PUT, path(&["presence"])?, Some(json(presence)));
+        self.execute(&request).await.map(drop)
+    }
+
+    /// Returns the presence of up to 100 users.
+    pub async fn presence(&self, users: &[&str]) -> Result<Vec<Presence>, Error> {
+        if users.is_empty() {
+            return Ok(Vec::new());
+        }
+        let names: Vec<_> = users.iter().map(|name| ("name", Some((*name).to_owned()))).collect();
+        let list: PresenceList = self.read(with_query(path(&["presence"])?, &names)).await?;
+        Ok(list.presence)
+    }
+}

@@ -1,0 +1,120 @@
+//! Reactions to messages.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::messages::history_path;
+use crate::calls::list;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::reading::{Level, PageFrom};
+use crate::wire::Message;
+use crate::wire::schema::{self, NAME_PATTERN};
+
+schema::words! {
+    /// An emoji or a short word of at most 64 bytes.
+    ReactionKey {
+        "type": "string", "minLength": 1, "maxLength": 64, "pattern": NAME_PATTERN,
+        "format": "quorate-kind", "examples": ["👍"]
+    }
+}
+
+/// A reaction to a message, and the number of users who reacted with it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Reaction {
+    #[schemars(with = "ReactionKey")]
+    pub key: String,
+    pub count: u64,
+    /// Whether the caller is one of those users.
+    pub mine: bool,
+}
+
+/// A user and their reactions to a message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Reactor {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    pub keys: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReactionList {
+    /// All reactions to the message.
+    pub reactions: Vec<Reaction>,
+    /// One page of the users who reacted.
+    pub users: Vec<Reactor>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ReactedMessage {
+    #[serde(flatten)]
+    pub message: Message,
+    pub reactions: Vec<Reaction>,
+}
+
+/// A [`MessagePage`](crate::wire::MessagePage) that includes each message's reactions.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ReactedPage {
+    pub messages: Vec<ReactedMessage>,
+    pub first_seq: u64,
+    pub last_seq: u64,
+    pub more_before: bool,
+    pub more_after: bool,
+}
+
+/// The `reaction` event of a stream, which arrives as [`EventBody::Change`](crate::EventBody::Change).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reacted {
+    pub room: String,
+    pub rev: u64,
+    pub seq: u64,
+    pub key: String,
+    pub user: String,
+    /// The number of users who currently have this reaction.
+    pub count: u64,
+    /// Whether the user removed the reaction instead of adding it.
+    #[serde(default)]
+    pub removed: bool,
+}
+
+impl Client {
+    /// Adds the caller's reaction, which is an emoji or a short word. Adding it again has no effect.
+    pub async fn react(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
+        self.write_no_content(Method::PUT, path).await
+    }
+
+    /// Removes the caller's reaction.
+    pub async fn unreact(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
+        self.write_no_content(Method::DELETE, path).await
+    }
+
+    /// Like [`Client::history`], but includes the reactions to each message.
+    pub async fn history_with_reactions(
+        &self,
+        room: &str,
+        from: &PageFrom,
+        limit: u32,
+        level: Level,
+    ) -> Result<ReactedPage, Error> {
+        self.read(history_path(room, from, limit, level, Some("reactions"))?)
+            .await
+    }
+
+    /// Returns all reactions to a message and one page of the users who reacted. `limit` is 1 to 500.
+    pub async fn reactions(
+        &self,
+        room: &str,
+        seq: u64,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<ReactionList, Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions"])?;
+        self.read(list(path, limit, cursor)).await
+    }
+}

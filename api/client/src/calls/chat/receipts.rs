@@ -1,0 +1,109 @@
+//! Read receipts and unread counts.
+
+use std::collections::BTreeMap;
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::attempt::Request;
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{present, schema};
+
+/// The seqs up to which the caller has received and read a room's messages.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Receipt {
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::MessageSeq")]
+    pub delivered: Option<u64>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::MessageSeq")]
+    pub read: Option<u64>,
+}
+
+/// Receipts for several rooms, by room name.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Receipts {
+    #[schemars(extend("maxProperties" = 500))]
+    pub rooms: BTreeMap<String, Receipt>,
+}
+
+/// The seqs up to which a member has received and read a room's messages.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MemberReceipt {
+    #[schemars(with = "schema::Name")]
+    pub user: String,
+    #[schemars(with = "schema::Seq")]
+    pub delivered: u64,
+    #[schemars(with = "schema::Seq")]
+    pub read: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReceiptList {
+    pub receipts: Vec<MemberReceipt>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// The delivery and read status of a message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MessageStatus {
+    /// `read` or `delivered` once that is true for all other members, and otherwise `committed`.
+    pub status: String,
+    /// The number of members other than the sender.
+    pub members: u64,
+    /// The number of those members who have received the message on a device.
+    pub delivered: u64,
+    /// The number of those members who have read the message.
+    pub read: u64,
+}
+
+/// The caller's unread counts, summed over all rooms.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AllUnread {
+    /// The number of rooms with unread messages, excluding muted rooms.
+    pub rooms: u64,
+    /// The number of unread messages in those rooms.
+    pub unread: u64,
+    /// The number of unread messages that mention the caller, including those in muted rooms.
+    pub mentions: u64,
+}
+
+impl Client {
+    /// Records how far the caller has received and read a room. A receipt never moves backwards. The call can take up
+    /// to a second, because nodes write receipts in batches.
+    pub async fn put_receipt(&self, room: &str, receipt: Receipt) -> Result<(), Error> {
+        let path = path(&["rooms", room, "receipts"])?;
+        let request = Request::idempotent(Method::PUT, path, Some(json(&receipt)));
+        self.execute(&request).await.map(drop)
+    }
+
+    /// Like `put_receipt`, for up to 500 rooms. Rooms of which the caller is not a member are ignored.
+    pub async fn put_receipts(&self, receipts: &Receipts) -> Result<(), Error> {
+        let request = Request::idempotent(Method::PUT, path(&["receipts"])?, Some(json(receipts)));
+        self.execute(&request).await.map(drop)
+    }
+
+    /// Returns one page of the receipts of a room's members. `limit` is 1 to 500.
+    pub async fn receipts(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ReceiptList, Error> {
+        self.read(list(path(&["rooms", room, "receipts"])?, limit, cursor))
+            .await
+    }
+
+    /// Returns how many members have received a message and how many have read it.
+    pub async fn message_status(&self, room: &str, seq: u64) -> Result<MessageStatus, Error> {
+        self.read(path(&["rooms", room, "messages", &seq.to_string(), "status"])?)
+            .await
+    }
+
+    /// Returns the caller's unread counts over all rooms, for example for a badge on an app icon.
+    pub async fn unread(&self) -> Result<AllUnread, Error> {
+        self.read(path(&["unread"])?).await
+    }
+}

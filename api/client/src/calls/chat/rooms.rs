@@ -1,0 +1,150 @@
+//! Rooms.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{Attributes, present, schema, string_enum};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum RoomKind {
+    Public,
+    Group,
+    Direct,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Room {
+    #[schemars(with = "schema::Name")]
+    pub room: String,
+    pub id: u64,
+    pub kind: RoomKind,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Title")]
+    pub title: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+    #[schemars(with = "schema::Time")]
+    pub created_at: String,
+    #[schemars(with = "schema::Name")]
+    pub created_by: String,
+    #[schemars(with = "schema::Seq")]
+    pub first_seq: u64,
+    #[schemars(with = "schema::Seq")]
+    pub last_seq: u64,
+    pub member_count: u64,
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+    /// The rule for joining the room. If absent, anyone may join a public room.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub join: Option<Join>,
+    /// The limits on the room's history. If absent, all messages are kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<Retention>,
+}
+
+/// The rule for who may join a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum Join {
+    Open,
+    /// Only users who are invited or added.
+    Invite,
+}
+
+string_enum!(Join { "open" => Open, "invite" => Invite });
+
+/// The limits on a room's history. Messages beyond either limit are deleted after a delay.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Retention {
+    /// The maximum age of messages, at least an hour.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 3_600_000))]
+    pub age_ms: Option<u64>,
+    /// The number of newest messages to keep.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub messages: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewRoom {
+    #[schemars(with = "schema::Name")]
+    pub room: String,
+    pub kind: RoomKind,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Title")]
+    pub title: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<schema::Name>", length(max = 1000))]
+    pub members: Vec<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct RoomList {
+    pub rooms: Vec<Room>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+string_enum!(RoomKind { "public" => Public, "group" => Group, "direct" => Direct });
+
+impl Client {
+    pub async fn create_room(&self, room: &NewRoom) -> Result<Room, Error> {
+        self.write(Method::POST, path(&["rooms"])?, Some(json(room))).await
+    }
+
+    pub async fn room(&self, room: &str) -> Result<Room, Error> {
+        self.read(path(&["rooms", room])?).await
+    }
+
+    /// Returns one page of the caller's rooms, sorted by name. Root gets all rooms. `limit` is 1 to 500.
+    pub async fn rooms(&self, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
+        self.read(list(path(&["rooms"])?, limit, cursor)).await
+    }
+
+    /// Like `rooms`, but lists all rooms. Requires an admin.
+    pub async fn all_rooms(&self, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
+        let query = [
+            ("all", Some("true".to_owned())),
+            ("limit", Some(limit.to_string())),
+            ("cursor", cursor.map(str::to_owned)),
+        ];
+        self.read(with_query(path(&["rooms"])?, &query)).await
+    }
+
+    /// Returns one page of the rooms that anyone may join and whose name or title contains `words`, sorted by name. A
+    /// page can be empty and still have a `next_cursor`.
+    pub async fn find_rooms(&self, words: &str, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
+        let query = [
+            ("public", Some("true".to_owned())),
+            ("q", Some(words.to_owned()).filter(|words| !words.is_empty())),
+            ("limit", Some(limit.to_string())),
+            ("cursor", cursor.map(str::to_owned)),
+        ];
+        self.read(with_query(path(&["rooms"])?, &query)).await
+    }
+
+    /// Updates a room with a JSON Merge Patch (RFC 7396).
+    pub async fn update_room(&self, room: &str, patch: &serde_json::Value) -> Result<Room, Error> {
+        self.write(Method::PATCH, path(&["rooms", room])?, Some(json(patch)))
+            .await
+    }
+
+    pub async fn delete_room(&self, room: &str) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["rooms", room])?).await
+    }
+}

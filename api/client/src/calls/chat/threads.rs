@@ -1,0 +1,73 @@
+//! Threads.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::attempt::Request;
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{Message, schema};
+
+/// The replies to a message, kept apart from the room's main conversation.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Thread {
+    /// The root message of the thread.
+    pub message: Message,
+    pub replies: u64,
+    /// The seq of the last reply.
+    #[schemars(with = "schema::Seq")]
+    pub last_seq: u64,
+    /// The seq up to which the caller has read the thread, or 0 if they have read none of it.
+    #[schemars(with = "schema::Seq")]
+    pub read: u64,
+    pub unread: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ThreadList {
+    /// The threads, ordered by their last reply, newest first.
+    pub threads: Vec<Thread>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// A thread and one page of its replies, oldest first.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ThreadPage {
+    #[serde(flatten)]
+    pub thread: Thread,
+    pub messages: Vec<Message>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ThreadRead {
+    /// The seq of the last reply that the caller has read.
+    #[schemars(with = "schema::MessageSeq")]
+    pub seq: u64,
+}
+
+impl Client {
+    /// Returns one page of a room's threads, ordered by their last reply, newest first. `limit` is 1 to 500.
+    pub async fn threads(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ThreadList, Error> {
+        self.read(list(path(&["rooms", room, "threads"])?, limit, cursor)).await
+    }
+
+    /// Returns the thread of message `seq` with one page of its replies, oldest first.
+    pub async fn thread(&self, room: &str, seq: u64, limit: u32, cursor: Option<&str>) -> Result<ThreadPage, Error> {
+        let path = path(&["rooms", room, "threads", &seq.to_string()])?;
+        self.read(list(path, limit, cursor)).await
+    }
+
+    /// Records that the caller has read a thread up to `seq`. The marker never moves backwards.
+    pub async fn read_thread(&self, room: &str, thread: u64, seq: u64) -> Result<(), Error> {
+        let path = path(&["rooms", room, "threads", &thread.to_string(), "read"])?;
+        let request = Request::idempotent(Method::PUT, path, Some(json(&ThreadRead { seq })));
+        self.execute(&request).await.map(drop)
+    }
+}
