@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::output::{Output, Stalled, Target};
 use crate::node::NodeCore;
-use crate::own_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The number of records per read, about 100 kB.
 const RECORDS_PER_READ: usize = 256;

@@ -8,6 +8,8 @@ use quorate_state_machine::EntryMeta;
 use quorate_state_machine::planted::{Bug, is_planted};
 use tokio::time::Instant;
 
+pub use crate::released::clock_names::*;
+
 /// A wall clock, in milliseconds since 1970. It may jump, so it is used for timestamps, not for expiry.
 pub type WallClock = Arc<dyn Fn() -> u64 + Send + Sync>;
 

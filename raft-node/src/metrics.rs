@@ -1,11 +1,17 @@
 //! The metrics that a node exports at `/metrics`, modelled on etcd's. Each node has one `Metrics`, registered in the
 //! registry that the API serves.
 
+pub(crate) mod peers;
+pub mod root_token;
+pub(crate) mod settings;
+
 use std::time::Duration;
 
 use prometheus::{
     Gauge, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
 };
+
+pub use crate::released::metrics_names::*;
 
 /// Returns buckets that double from 0.1 ms to about 6.5 s.
 fn seconds_buckets() -> Vec<f64> {

@@ -9,6 +9,8 @@ use std::time::Duration;
 use quorate_storage::FatalHook;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
+pub use crate::released::tasks_names::*;
+
 /// The time-out for writing the last line to standard error. The process must exit even if the stream's reader hangs.
 const LAST_LINE_TIMEOUT: Duration = Duration::from_secs(1);
 

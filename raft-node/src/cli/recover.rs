@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use quorate_storage::log::LogId;
 use quorate_storage::node_dir::NodeDir;
-use raft_node::recovery::{Survivor, recover};
+use raft_node::lifecycle::recovery::{Survivor, recover};
 use serde::Serialize;
 
 use super::backup::{chown_to_dir_owner, cluster_start_us, next_steps};

@@ -129,7 +129,7 @@ impl Watch {
                 "the root token file cannot be used: the previous tokens remain valid"
             ),
         }
-        raft_node::root_token_metrics::set(reading.as_ref().ok().map(Vec::len));
+        raft_node::metrics::root_token::set(reading.as_ref().ok().map(Vec::len));
         self.settled = Some(reading);
     }
 }

@@ -16,7 +16,7 @@ use quorate_state_machine::VERSION_MAX;
 use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;
 use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
-use raft_node::self_replacement;
+use raft_node::lifecycle::self_replacement;
 use serde::Deserialize;
 
 use super::exit::Failure;
@@ -289,8 +289,8 @@ impl Serve {
         // objects are destroyed would abort the process.
         let dropped = logging.count_dropped();
         match replace_if_empty {
-            true => runtime.block_on(raft_node::serve::run_replacing_if_empty(config, dropped)),
-            false => runtime.block_on(raft_node::serve::run(config, dropped)),
+            true => runtime.block_on(raft_node::lifecycle::serve::run_replacing_if_empty(config, dropped)),
+            false => runtime.block_on(raft_node::lifecycle::serve::run(config, dropped)),
         }
         .map_err(Failure::Local)
     }

@@ -18,6 +18,8 @@ use quorate_storage::state::StateStore;
 
 use super::{Files, for_each_referenced};
 
+pub use crate::released::archive_names::*;
+
 /// The archive's file name in a backup.
 pub const NAME: &str = "contents";
 pub const HEADER_BYTES: usize = 40;

@@ -11,10 +11,10 @@
 //! | [`archive`] | serves all contents as one byte stream, for backups |
 
 pub mod archive;
-mod completing;
+mod backfill;
 mod copying;
+mod maintenance;
 mod reading;
-mod upkeep;
 mod upload;
 
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ use quorate_state_machine::{Fatal, Revision, SpaceId, View};
 use quorate_storage::files::FileDir;
 use quorate_storage::state::StateStore;
 
-use self::completing::Completeness;
+use self::backfill::Completeness;
 use self::copying::Copies;
 use crate::metrics::Metrics;
 use crate::node::NodeCore;

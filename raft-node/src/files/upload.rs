@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Files;
 use super::copying::CopyError;
 use crate::peers::files::{FileReply, FileRequest};
-use crate::quorum::each_has_quorum;
+use crate::raft::quorum::each_has_quorum;
 
 /// The time that a majority gets to copy an upload. One second is added per MiB, up to `REPLICATE_TIMEOUT_MAX`.
 const REPLICATE_TIMEOUT_MIN: Duration = Duration::from_secs(30);

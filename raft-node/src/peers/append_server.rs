@@ -12,7 +12,7 @@ use super::frame::{Frame, Reply, Request, StreamOutcome, encode_frame};
 use super::handshake::Wire;
 use super::server::next_request;
 use crate::node::NodeCore;
-use crate::types::AppendRequest;
+use crate::raft::types::AppendRequest;
 
 /// The maximum number of unanswered appends in the Raft core. At this limit the connection is not read, so the peer
 /// waits. The limit is above one stream's window, because an ended stream may leave appends behind.

@@ -18,11 +18,13 @@ use futures::{FutureExt, SinkExt, Stream, StreamExt};
 use tokio::time::{Instant, Sleep, sleep};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
-use super::followed::Sent;
+use super::follower_acks::Sent;
 use super::frame::{Append, Frame, Reply, Request, StreamOutcome, decode_frame, encode_frame};
 use super::handshake::Wire;
 use crate::metrics::InFlight;
-use crate::types::{AppendRequest, LogId};
+use crate::raft::types::{AppendRequest, LogId};
+
+pub use crate::released::append_stream_names::*;
 
 /// The maximum number of unanswered appends to one peer. Each has at most 2 MiB, so a peer that stops reading ties up
 /// 64 MiB. With a 1 ms round trip, this is far more than the link can carry.

@@ -19,10 +19,12 @@ use quorate_storage::transfer::{Chunk, Manifest};
 
 use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
 use super::files::{FileReply, FileRequest};
-use crate::membership::{to_entry, to_record};
-use crate::reports::Report;
-use crate::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
-use crate::versions::Supported;
+use crate::cluster::reports::Report;
+use crate::cluster::versions::Supported;
+use crate::raft::membership::{to_entry, to_record};
+use crate::raft::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
+
+pub use crate::released::frame_names::*;
 
 /// The oldest protocol version that this build supports.
 ///
@@ -467,7 +469,7 @@ pub fn transfer_from_raft(request: &TransferLeaderRequest<TypeConfig>) -> Reques
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Entry, EntryPayload, Payload};
+    use crate::raft::types::{Entry, EntryPayload, Payload};
 
     #[test]
     fn an_append_travels_and_keeps_its_bytes() {

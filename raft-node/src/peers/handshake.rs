@@ -15,12 +15,14 @@ use quorate_state_machine::codec::Kind;
 use tokio::time::timeout;
 use tokio_util::codec::Framed;
 
-use super::book::{IdentityError, MemberList};
 use super::confirmed::{Progress, Refusal};
 use super::frame::{PROTOCOL_FAILOVER, PROTOCOL_MAX, PROTOCOL_MIN, PROTOCOL_REPORTS, Purpose, decode, encode};
 use super::framing::Framing;
+use super::member_list::{IdentityError, MemberList};
 use super::tls::check_node;
 use super::transport::{BoxLink, Proof, SecuredLink};
+
+pub use crate::released::handshake_names::*;
 
 /// How long each step of a handshake waits for a connected peer that sends nothing.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);

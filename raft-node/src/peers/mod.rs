@@ -6,7 +6,7 @@
 //!
 //! | file | what |
 //! |---|---|
-//! | [`book`] | the member list: addresses, store ids, cluster id |
+//! | [`member_list`] | the member list: addresses, store ids, cluster id |
 //! | [`handshake`] | the first frame of each side, and its checks |
 //! | [`confirmed`] | what each node has confirmed as synced, and the checks that this node still has it |
 //! | `resolver` | the last good addresses of peers' names |
@@ -16,38 +16,42 @@
 //! | [`pool`] | one connection per peer and purpose, redialled with back-off |
 //! | [`network`] | openraft's network on top of the pool |
 //! | [`append_stream`] | the sending side of a stream of appends |
-//! | [`followed`] | which peers have recently acknowledged this leader, to confirm reads |
+//! | [`follower_acks`] | which peers have recently acknowledged this leader, to confirm reads |
 //! | [`server`] | the accepting side |
 //! | `append_server` | the accepting side of a stream of appends |
 //! | [`admin`] | administrative requests to the leader, and their replies |
 //! | [`files`] | requests and replies about users' files |
 //! | [`transport`] | opens connections: TCP, or a simulated link |
 //! | [`tls`] | TCP with TLS on top, and certificates that identify nodes |
-//! | [`refusals`] | logs why peers are refused |
+//! | [`refusal_log`] | logs why peers are refused |
 //! | [`snapshot`] | sends and receives snapshots |
 
 pub mod admin;
 mod append_server;
 pub mod append_stream;
-pub mod book;
 pub mod confirmed;
 pub mod connection;
 pub mod files;
 mod first_address;
-pub mod followed;
+pub mod follower_acks;
 pub mod frame;
 pub mod framing;
+pub mod gossip;
 pub mod handshake;
 pub(crate) mod leader_changes;
+pub mod member_list;
 pub mod network;
+pub(crate) mod notes;
 pub mod pool;
-pub mod refusals;
+pub mod refusal_log;
 pub(crate) mod resolver;
 pub mod server;
 pub mod snapshot;
 pub mod tls;
 pub mod transport;
 
-pub use book::MemberList;
 pub use frame::Purpose;
+pub use member_list::MemberList;
 pub use pool::Pool;
+
+pub use crate::released::peers_names::*;

@@ -19,15 +19,15 @@ use tokio::time::Instant;
 use super::append_stream::{APPEND_STALL, AppendLink, AppendStream, StreamError};
 use super::confirmed::Progress;
 use super::connection::CallError;
-use super::followed::Sent;
+use super::follower_acks::Sent;
 use super::frame::{
     Append, AppendOutcome, PROTOCOL_FAILOVER, Purpose, Reply, Request, StreamOutcome, WireVoteRequest,
     transfer_from_raft,
 };
 use super::pool::Pool;
 use super::snapshot::{self, SendError};
-use crate::snapshots::{Snapshot, SnapshotFiles};
-use crate::types::{AppendRequest, Member, TypeConfig, Vote, to_raft_vote, to_stored_log_id, to_stored_vote};
+use crate::raft::snapshots::{Snapshot, SnapshotFiles};
+use crate::raft::types::{AppendRequest, Member, TypeConfig, Vote, to_raft_vote, to_stored_log_id, to_stored_vote};
 
 #[derive(Debug, Clone)]
 pub struct Network {

@@ -10,12 +10,12 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::append_stream::AppendLink;
-use super::book::MemberList;
 use super::confirmed::Refusal;
 use super::connection::{self, CallError, Connection, DialError};
-use super::followed::FollowerAcks;
+use super::follower_acks::FollowerAcks;
 use super::frame::{Purpose, Reply, Request};
 use super::handshake::{HandshakeError, PeerInfo, Wire};
+use super::member_list::MemberList;
 use super::snapshot::Transfers;
 use super::transport::SharedTransport;
 use crate::metrics::PeerMetrics;

@@ -15,18 +15,18 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::append_server::AppendServer;
-use super::book::{IdentityError, MemberList};
 use super::confirmed::Refusal;
 use super::files::FileReply;
 use super::frame::{AppendOutcome, Blob, Frame, Purpose, Reply, Request, WireVoteResponse, decode_frame, encode_frame};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, handshake_incoming};
+use super::member_list::{IdentityError, MemberList};
 use super::pool::Pool;
-use super::refusals::RefusalLog;
+use super::refusal_log::RefusalLog;
 use super::snapshot::Receiver;
 use super::transport::{BoxLink, BoxListener};
-use crate::failover::Cause;
+use crate::cluster::failover::Cause;
 use crate::node::NodeCore;
-use crate::types::{TypeConfig, to_raft_log_id, to_raft_vote};
+use crate::raft::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
 /// The maximum number of open peer connections. Beyond it, new ones are closed at once. It allows for about ten nodes,
 /// each with seven purposes and one connection that watches the leader, plus connections that are being replaced.

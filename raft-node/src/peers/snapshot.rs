@@ -19,11 +19,11 @@ use quorate_storage::transfer::{Chunk, Manifest, SnapshotReader, SnapshotWriter}
 use super::connection::CallError;
 use super::frame::{Blob, PROTOCOL_REPORTS, Purpose, Reply, Request};
 use super::pool::Pool;
-use crate::membership::MembershipRecord;
-use crate::snapshots::{Snapshot, SnapshotMeta};
-use crate::state_machine::Raft;
+use crate::raft::membership::MembershipRecord;
+use crate::raft::snapshots::{Snapshot, SnapshotMeta};
+use crate::raft::state_machine::Raft;
+use crate::raft::types::{to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 use crate::tasks::run_blocking;
-use crate::types::{to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 
 /// The time-out for connecting, and for each request of a transfer except the last one.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);

@@ -33,7 +33,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::open_links::OpenLinks;
-use super::refusals::RefusalLog;
+use super::refusal_log::RefusalLog;
 use super::transport::{BoxLink, Link, Proof, SecuredLink, Tcp, Transport};
 use crate::config::PeerFiles;
 

@@ -14,6 +14,8 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::{first_address, resolver};
 
+pub use crate::released::transport_names::*;
+
 /// One end of a connection: an ordered byte stream in both directions.
 pub trait Link: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 

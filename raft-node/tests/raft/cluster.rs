@@ -14,14 +14,14 @@ use quorate_state_machine::{
 use quorate_storage::log::MemoryLog;
 use quorate_storage::state::MemoryState;
 use raft_node::config::{Config, InitialMember};
+use raft_node::lifecycle::start::{Parts, start};
 use raft_node::metrics::Metrics;
 use raft_node::node::NodeCore;
-use raft_node::start::{Parts, start};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::gates::Network;
+use crate::network::Network;
 
 /// The time-out for every wait. It is long enough for a slow machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);

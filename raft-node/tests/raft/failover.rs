@@ -7,7 +7,7 @@ use openraft::raft::VoteRequest;
 use quorate_storage::log::{LogId, Vote};
 use raft_node::peers::Purpose;
 use raft_node::peers::frame::{Reply, Request, WireVoteRequest};
-use raft_node::types::{TypeConfig, to_raft_log_id, to_raft_vote};
+use raft_node::raft::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
 use crate::cluster::{Cluster, create_room, send, until};
 

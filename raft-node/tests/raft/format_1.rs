@@ -11,11 +11,11 @@ use quorate_state_machine::View;
 use quorate_state_machine::codec::Kind;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
 use quorate_storage::transfer::SnapshotWriter;
-use raft_node::membership::{MembershipRecord, decode_payload};
 use raft_node::peers::frame::{Frame, Reply, Request, decode, decode_frame};
 use raft_node::peers::framing::Framing;
 use raft_node::peers::handshake::{Hello, HelloReply};
-use raft_node::types::{EntryPayload, Membership};
+use raft_node::raft::membership::{MembershipRecord, decode_payload};
+use raft_node::raft::types::{EntryPayload, Membership};
 use tokio_util::codec::Decoder;
 
 fn file(name: &str) -> PathBuf {

@@ -10,13 +10,13 @@ use quorate_state_machine::VERSION_MAX;
 use quorate_storage::FatalHook;
 use quorate_storage::log::{DiskLog, LogOptions, MemoryLog};
 use quorate_storage::state::{MemoryState, RocksState, StateOptions, StateStore};
-use raft_node::log_store::RaftLog;
+use raft_node::cluster::versions::Supported;
 use raft_node::metrics::Metrics;
-use raft_node::snapshots::Snapshots;
-use raft_node::state_machine::Machine;
-use raft_node::types::TypeConfig;
-use raft_node::versions::Supported;
-use raft_node::watchers::Watchers;
+use raft_node::raft::log_store::RaftLog;
+use raft_node::raft::snapshots::Snapshots;
+use raft_node::raft::state_machine::Machine;
+use raft_node::raft::types::TypeConfig;
+use raft_node::raft::watchers::Watchers;
 use tempfile::TempDir;
 
 fn machine<S: StateStore>(dir: &Path, state: S) -> Machine<S> {

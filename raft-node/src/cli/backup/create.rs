@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use quorate_client::{Client, Level, wire};
-use raft_node::newest_backups::{NewestBackup, key_of};
+use raft_node::backup::newest::{NewestBackup, key_of};
 use serde::{Deserialize, Serialize};
 
 use super::cipher::{Cipher, Encryption, Key};

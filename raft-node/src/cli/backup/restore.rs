@@ -10,7 +10,7 @@ use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore, create_from_checkpoint};
 use quorate_storage::transfer::{FileEntry, PieceWriter, Pieces};
-use raft_node::founding::begin_new_epoch;
+use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 use serde::Serialize;
 
 use super::contents::{self, ExtractTo, FileCounts};

@@ -1,7 +1,7 @@
 //! `quorate backup unschedule`: tells the cluster to stop expecting backups in a destination.
 
 use quorate_client::Client;
-use raft_node::newest_backups::key_of;
+use raft_node::backup::newest::key_of;
 
 use crate::cli::exit::Failure;
 

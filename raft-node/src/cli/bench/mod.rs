@@ -73,7 +73,7 @@ impl Bench {
         }
         // Every connection needs a file descriptor. If the limit cannot be raised, failed connections are counted as
         // errors of the run.
-        let _ = raft_node::descriptors::raise();
+        let _ = raft_node::lifecycle::descriptors::raise();
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(aim.threads as usize)
             .enable_all()

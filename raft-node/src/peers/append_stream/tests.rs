@@ -9,7 +9,7 @@ use tokio_util::codec::Framed;
 use super::*;
 use crate::peers::framing::Framing;
 use crate::peers::transport::BoxLink;
-use crate::types::{Entry, EntryPayload, to_raft_log_id, to_raft_vote};
+use crate::raft::types::{Entry, EntryPayload, to_raft_log_id, to_raft_vote};
 
 /// A time shorter than `HOLD_MAX`.
 const SHORT: Duration = Duration::from_micros(300);

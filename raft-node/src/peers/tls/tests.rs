@@ -12,9 +12,9 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::config::InitialMember;
-use crate::peers::book::MemberList;
 use crate::peers::frame::Purpose;
 use crate::peers::handshake::{HandshakeError, handshake_incoming, handshake_outgoing};
+use crate::peers::member_list::MemberList;
 use crate::peers::transport::{Listener, SharedTransport};
 
 struct Authority(CertifiedIssuer<'static, KeyPair>);

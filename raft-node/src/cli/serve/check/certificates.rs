@@ -7,9 +7,9 @@ use quorate_api::tls::{EXPIRY_WARNING_S, KeyFiles, Loaded, check_host, load_clie
 use quorate_client::secret;
 use quorate_client::tls::{explain, pem, provider};
 use raft_node::clock::wall_ms;
+use raft_node::cluster::trust::trust;
 use raft_node::config::{Config, PeerFiles};
 use raft_node::peers::tls::check_files;
-use raft_node::trust::trust;
 use rustls::RootCertStore;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};

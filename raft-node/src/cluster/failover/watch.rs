@@ -1,0 +1,114 @@
+//! Detects that the leader's process is gone.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use openraft::async_runtime::WatchReceiver;
+use quorate_storage::log::Vote;
+use quorate_storage::state::StateStore;
+
+use super::Evidence;
+use super::probe::Prober;
+use crate::node::NodeCore;
+use crate::peers::pool::Probe;
+use crate::raft::types::to_stored_vote;
+
+/// Watches the current leader, and helps to replace it when it is lost. Runs until the node stops.
+pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut server = core.raft.server_metrics();
+    let mut won = None;
+    loop {
+        let vote = to_stored_vote(server.borrow_and_update().vote);
+        let leads = vote.committed && vote.leader == core.book.id;
+        if leads && won != Some(vote.term) {
+            core.failover.count_won(vote.term);
+            won = Some(vote.term);
+        }
+        let another = async {
+            while server.changed().await.is_ok() {
+                if to_stored_vote(server.borrow_and_update().vote) != vote {
+                    return true;
+                }
+            }
+            false
+        };
+        let goes_on = match vote.committed && !leads {
+            true => tokio::select! {
+                biased;
+                goes_on = another => goes_on,
+                () = observe(&core, vote) => unreachable!("it watches until it is dropped"),
+                () = core.replace_leader(vote) => unreachable!("it waits until it is dropped"),
+            },
+            false => another.await,
+        };
+        if !goes_on {
+            return;
+        }
+        // Findings about the previous leader do not apply to the next one.
+        core.failover.failed_probes.store(0, Ordering::Relaxed);
+        core.failover.set_evidence(vote, None);
+    }
+}
+
+/// Probes whether the process of the leader with this vote is alive. Probes again whenever the connection closes or
+/// another node asks.
+async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
+    let failover = &core.failover;
+    // Learn the leader's run id only while it leads. An id seen before its election might belong to an earlier run.
+    let mut known_run = None;
+    let mut prober = Prober::new(core.round_trips.expected());
+    loop {
+        let probe = prober.probe(&core.pool, leader.leader).await;
+        match &probe {
+            Probe::Met(_) => failover.failed_probes.store(0, Ordering::Relaxed),
+            Probe::Refused | Probe::Silent | Probe::Unclear => {
+                failover.failed_probes.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+        match probe {
+            Probe::Met(connection) => {
+                let run = connection.greeted.run;
+                if restarted(known_run, run) {
+                    let links_before = failover.inbound.next();
+                    failover.set_evidence(leader, Some(Evidence::Restarted { links_before }));
+                    // The old run cannot return, so stop probing. `Failover::lost` notices when its connections have
+                    // closed.
+                    std::future::pending::<()>().await;
+                }
+                known_run = known_run.or(run);
+                failover.set_evidence(leader, None);
+                tokio::select! {
+                    biased;
+                    () = connection.closed() => {}
+                    () = failover.probe_requested.notified() => {}
+                }
+            }
+            Probe::Refused | Probe::Silent | Probe::Unclear => {
+                failover.set_evidence(leader, matches!(probe, Probe::Refused).then_some(Evidence::Refused));
+                prober.back_off(&probe, failover).await;
+            }
+        }
+    }
+}
+
+/// Returns whether the run that answered differs from the run that was seen leading. Older builds report no run id, so
+/// their restarts are not detected.
+fn restarted(known: Option<u128>, met: Option<u128>) -> bool {
+    known.zip(met).is_some_and(|(known, met)| known != met)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_another_known_run_is_a_restart() {
+        assert!(restarted(Some(1), Some(2)));
+        assert!(!restarted(Some(1), Some(1)));
+        assert!(
+            !restarted(None, Some(2)),
+            "the leading run may have ended before the first probe"
+        );
+        assert!(!restarted(Some(1), None));
+    }
+}

@@ -1,0 +1,195 @@
+//! Joins an existing cluster: the node fetches the list of members and asks to be added.
+//!
+//! Once the node is a learner, it is recorded in the log. The same flags then have no effect at later starts.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use futures::future::try_join_all;
+use openraft::async_runtime::WatchReceiver;
+use quorate_api::address::is_encrypted;
+use quorate_client::wire::NewNode;
+use quorate_client::{Client, Options};
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::cluster::trust::trust;
+use crate::config::{InitialMember, Tls};
+use crate::lifecycle::bootstrap::handshake_with;
+use crate::lifecycle::self_replacement::{NoCluster, fetch_cluster_views, predecessors};
+use crate::lifecycle::start::OnClusterId;
+use crate::node::NodeCore;
+use crate::raft::events::IdRefused;
+
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The request time-out. After it, the node logs why it is waiting and asks again.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Asks the cluster to add this node. Returns when the node is a member or there is nothing to do. An error means that
+/// this node must not run. `token` is the root token, which is needed if the cluster enforces accounts.
+pub async fn join<S: StateStore>(
+    core: Arc<NodeCore<S>>,
+    own: InitialMember,
+    endpoints: &[String],
+    token: Option<String>,
+    tls: &Tls,
+    on_cluster_id: OnClusterId,
+) -> anyhow::Result<()> {
+    join_as(JoinMode::Added, core, own, endpoints, token, tls, on_cluster_id).await
+}
+
+/// What a node asks the cluster for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum JoinMode {
+    /// Add this node, or let it replace a member if an operator has requested that.
+    Added,
+    /// Let this node replace the member that has the same address (see [`crate::lifecycle::self_replacement`]).
+    AtOwnAddress,
+}
+
+pub(crate) async fn join_as<S: StateStore>(
+    joining: JoinMode,
+    core: Arc<NodeCore<S>>,
+    own: InitialMember,
+    endpoints: &[String],
+    token: Option<String>,
+    tls: &Tls,
+    on_cluster_id: OnClusterId,
+) -> anyhow::Result<()> {
+    if core
+        .raft
+        .is_initialized()
+        .await
+        .context("failed to ask the Raft core")?
+    {
+        return Ok(());
+    }
+    let mut endpoints = endpoints.to_vec();
+    let mut asked = client(&endpoints, token.clone(), tls).context("join")?;
+    let mut said = None::<Instant>;
+    loop {
+        if core.stopping.is_cancelled() || core.book.has_members() {
+            return Ok(());
+        }
+        let detail = match request_join(joining, &core, &asked, &own, &on_cluster_id).await? {
+            JoinStatus::InProgress(detail) => detail,
+            JoinStatus::Retry(reason) => reason,
+            // The node that answered may itself be waiting to join, so try the next endpoint.
+            JoinStatus::NoCluster => {
+                if joining == JoinMode::AtOwnAddress {
+                    let answers = fetch_cluster_views(&endpoints, token.clone(), tls).await?;
+                    if answers.len() == endpoints.len() && answers.iter().all(|cluster| cluster.nodes.is_empty()) {
+                        bail!(NoCluster);
+                    }
+                }
+                endpoints.rotate_left(1);
+                asked = client(&endpoints, token.clone(), tls).context("join")?;
+                "the node that answered belongs to no cluster yet".to_owned()
+            }
+        };
+        if said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL) {
+            tracing::info!(?endpoints, %detail, "joining the cluster");
+            said = Some(Instant::now());
+        }
+        let mut metrics = core.raft.server_metrics();
+        drop(metrics.borrow_and_update());
+        tokio::select! {
+            () = core.stopping.cancelled() => return Ok(()),
+            _ = metrics.changed() => {}
+            () = tokio::time::sleep(RETRY_DELAY) => {}
+        }
+    }
+}
+
+/// Returns a client that calls the cluster at these URLs as root.
+pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Client> {
+    let options = Options {
+        token,
+        deadline: REQUEST_TIMEOUT,
+        ..Options::default()
+    };
+    Ok(match endpoints.iter().any(|url| is_encrypted(url)) {
+        true => Client::trusting(endpoints, options, &trust(tls)?)?,
+        false => Client::new(endpoints, options)?,
+    })
+}
+
+enum JoinStatus {
+    /// The cluster is adding this node. Holds the progress text.
+    InProgress(String),
+    Retry(String),
+    /// The node that answered has an empty directory.
+    NoCluster,
+}
+
+async fn request_join<S: StateStore>(
+    joining: JoinMode,
+    core: &NodeCore<S>,
+    client: &Client,
+    own: &InitialMember,
+    on_cluster_id: &OnClusterId,
+) -> anyhow::Result<JoinStatus> {
+    let cluster = match client.cluster().await {
+        Ok(cluster) => cluster,
+        Err(error) => return Ok(JoinStatus::Retry(error.to_string())),
+    };
+    if cluster.cluster_id.is_empty() || cluster.nodes.is_empty() {
+        return Ok(JoinStatus::NoCluster);
+    }
+    match core.book.cluster_id() {
+        Some(known) if known != cluster.cluster_id => bail!(
+            "this node's directory belongs to cluster {known}, and --join leads to cluster {}",
+            cluster.cluster_id
+        ),
+        Some(_) => {}
+        None => {
+            on_cluster_id(&cluster.cluster_id)?;
+            core.book.set_cluster_id(cluster.cluster_id.clone());
+        }
+    }
+    let members: Vec<InitialMember> = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.id != own.id)
+        .map(|node| InitialMember {
+            id: node.id,
+            peer_addr: node.peer_addr.clone(),
+            client_url: node.client_url.clone(),
+        })
+        .collect();
+    core.book.set_hints(&members);
+    let replaces = match (joining, predecessors(&cluster, own.id, &own.peer_addr)) {
+        (JoinMode::Added, _) => None,
+        (JoinMode::AtOwnAddress, (voter, None)) => voter,
+        (JoinMode::AtOwnAddress, (_, Some(learner))) => {
+            return Ok(JoinStatus::Retry(match client.remove_node(learner).await {
+                Ok(()) => format!("node {learner} was removed, because it lost its data before it became a voter"),
+                Err(error) => error.to_string(),
+            }));
+        }
+    };
+    let node = NewNode {
+        id: own.id,
+        client_url: own.client_url.clone(),
+        peer_addr: own.peer_addr.clone(),
+        replaces,
+    };
+    match client.add_node(&node).await {
+        Ok(change) => Ok(JoinStatus::InProgress(format!("{:?}: {}", change.step, change.detail))),
+        // Retrying would not help: for example, a removed id stays removed.
+        Err(error) if matches!(error.code(), Some("invalid" | "forbidden")) => {
+            let reason = format!("the cluster refuses to add this node: {error}");
+            // The error code does not say whether the id is the cause, but a handshake does.
+            match try_join_all(members.iter().map(|member| handshake_with(core, member))).await {
+                Err(IdRefused(_)) => Err(IdRefused(reason).into()),
+                Ok(_) => bail!(reason),
+            }
+        }
+        Err(error) if error.code() == Some("already_exists") => Ok(JoinStatus::Retry(format!(
+            "{error}; to replace that member with this node, run: quorate node replace"
+        ))),
+        Err(error) => Ok(JoinStatus::Retry(error.to_string())),
+    }
+}

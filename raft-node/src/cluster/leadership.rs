@@ -1,0 +1,165 @@
+//! Tracks which node leads and whether it is alive, and hands leadership over.
+
+pub(crate) mod contact;
+
+use std::time::Duration;
+
+use openraft::Instant as _;
+use openraft::async_runtime::WatchReceiver;
+use quorate_storage::log;
+use quorate_storage::state::StateStore;
+
+pub use self::contact::LeaderContact;
+use crate::node::NodeCore;
+use crate::peers::admin::AdminRefusal;
+use crate::raft::types::{Vote, to_stored_vote};
+
+/// The time-out for a hand-over. The new leader needs one round trip to catch up and another for its election.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl<S: StateStore> NodeCore<S> {
+    /// Records contact with the leader. Called for each heartbeat from a leader that a majority has recently answered.
+    pub fn heard_from_leader(&self, vote: &Vote) {
+        // A late message from a deposed leader does not show that the current leader is alive.
+        if vote.committed && *vote >= self.server.borrow_watched().vote {
+            self.contact.record();
+        }
+    }
+
+    /// Returns the leader that openraft knows, however long ago its last message was.
+    pub(crate) fn leader_hint(&self) -> Option<u64> {
+        self.server.borrow_watched().current_leader
+    }
+
+    /// Returns this node's last vote. A committed vote identifies the leader.
+    pub(crate) fn vote(&self) -> log::Vote {
+        to_stored_vote(self.server.borrow_watched().vote)
+    }
+
+    /// Returns the highest term that this node knows.
+    pub(crate) fn term(&self) -> u64 {
+        // This is a separate function so that the borrow ends here. A second borrow during this one would deadlock if
+        // the Raft core is waiting to write.
+        self.server.borrow_watched().vote.leader_id.term
+    }
+
+    pub(crate) fn leads(&self) -> bool {
+        self.leader_hint() == Some(self.book.id)
+    }
+
+    /// Returns the leader if its lease is still valid and it is not known to be dead.
+    pub fn live_leader(&self) -> Option<u64> {
+        let leader = self.leader_hint()?;
+        if self.failover.is_lost(self.vote()) {
+            return None;
+        }
+        let live = if leader == self.book.id {
+            self.holds_lease()
+        } else {
+            self.contact.is_fresh()
+        };
+        live.then_some(leader)
+    }
+
+    /// Returns whether a majority has recently answered this node as the leader.
+    pub fn holds_lease(&self) -> bool {
+        let membership = self.server.borrow_watched().membership_config.clone();
+        // Avoid `voter_ids`, which builds a set: this runs for the headers of every response.
+        let mut voters = membership.membership().get_joint_config().iter().flatten().peekable();
+        if voters.peek().is_some() && voters.all(|voter| *voter == self.book.id) {
+            // The only voter is its own majority.
+            return true;
+        }
+        let acked = self.data.borrow_watched().last_quorum_acked;
+        acked.is_some_and(|acked| acked.elapsed() <= self.contact.lease())
+    }
+
+    /// Hands leadership over, for example before shutdown. Does nothing if this node does not lead.
+    pub async fn hand_over(&self) {
+        match self.transfer_as_leader(None).await {
+            Ok(leader) => tracing::info!(leader, "leadership was handed over"),
+            Err(AdminRefusal::NotLeader) => {}
+            Err(_) if self.book.members().len() == 1 => {}
+            Err(refusal) => tracing::warn!(?refusal, "leadership was not handed over"),
+        }
+    }
+
+    /// Hands leadership to the voter `to`, and waits until that voter leads. With `None`, it picks the responsive voter
+    /// with the longest log.
+    pub(crate) async fn transfer_as_leader(&self, to: Option<u64>) -> Result<u64, AdminRefusal> {
+        if !self.leads() {
+            return Err(AdminRefusal::NotLeader);
+        }
+        let to = match to {
+            Some(to) if to == self.book.id => return Ok(to),
+            Some(to) => to,
+            None => self
+                .best_successor()
+                .ok_or_else(|| AdminRefusal::Conflict("there is no other voter".to_owned()))?,
+        };
+        let is_voter = self.raft.voter_ids().any(|id| id == to);
+        if !is_voter {
+            return Err(AdminRefusal::Invalid(format!(
+                "node {to} is not a voter of this cluster"
+            )));
+        }
+        tracing::info!(to, "handing leadership over");
+        if let Err(error) = self.raft.trigger().transfer_leader(to).await {
+            return Err(AdminRefusal::Unknown(error.to_string()));
+        }
+        let mut leadership = self.raft.server_metrics();
+        let taken_over = async {
+            loop {
+                let leader = leadership.borrow_and_update().current_leader;
+                if let Some(leader) = leader.filter(|leader| *leader != self.book.id) {
+                    return leader;
+                }
+                if leadership.changed().await.is_err() {
+                    // The Raft core has stopped, so the process is about to exit.
+                    std::future::pending::<()>().await;
+                }
+            }
+        };
+        match tokio::time::timeout(TRANSFER_TIMEOUT, taken_over).await {
+            Ok(leader) if leader == to => Ok(leader),
+            Ok(leader) => Err(AdminRefusal::Conflict(format!(
+                "node {leader} was elected while leadership was handed to node {to}"
+            ))),
+            Err(_) => Err(AdminRefusal::Conflict(format!(
+                "node {to} has not taken leadership over in time"
+            ))),
+        }
+    }
+
+    /// Returns whether the followers that have synced all of this leader's entries form a majority without the leader.
+    pub(crate) fn majority_of_followers_has_whole_log(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let has_whole_log = |id: &u64| {
+            let matched = metrics.replication.as_ref().and_then(|matched| *matched.get(id)?);
+            *id != self.book.id && matched.map(|log_id| log_id.index) >= metrics.last_log_index
+        };
+        let mut configs = metrics.membership_config.membership().get_joint_config().iter();
+        configs.all(|voters| 2 * voters.iter().filter(|id| has_whole_log(id)).count() > voters.len())
+    }
+
+    /// Returns the best next leader. It prefers voters that answered recently, then the longest log.
+    fn best_successor(&self) -> Option<u64> {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
+        let replication = metrics.replication.iter().flatten();
+        // A voter that has stopped answering may have the whole log and still be dead.
+        let heard = |id: &u64| {
+            let answered = metrics
+                .heartbeat
+                .as_ref()
+                .and_then(|heartbeat| heartbeat.get(id).copied().flatten());
+            answered.is_some_and(|at| at.elapsed() <= self.contact.lease() / 2)
+        };
+        replication
+            .filter(|(id, _)| **id != self.book.id && voters.contains(id))
+            .max_by_key(|(id, matched)| (heard(id), matched.map(|log_id| log_id.index), std::cmp::Reverse(**id)))
+            .map(|(id, _)| *id)
+    }
+}

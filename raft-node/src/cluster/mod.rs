@@ -1,0 +1,19 @@
+//! The cluster as a whole: its members, its leader and its health.
+//!
+//! [`admin`] takes an operator's requests, and [`reconfiguration`] changes the members. [`failover`] replaces a lost
+//! leader. [`reports`] and [`verify`] compare the nodes while they run.
+
+pub mod address_change;
+pub mod admin;
+pub mod failover;
+pub mod join;
+pub mod leadership;
+pub mod reconfiguration;
+pub mod reports;
+pub mod round_trips;
+pub mod state_hashes;
+pub mod status;
+pub(crate) mod time;
+pub mod trust;
+pub mod verify;
+pub mod versions;

@@ -1,0 +1,82 @@
+//! Checks that a membership change leaves the cluster with a quorum.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::peers::admin::AdminRefusal;
+use crate::raft::quorum::has_quorum;
+use crate::raft::types::{Member, StoredMembership};
+
+/// The voters and all nodes of a membership. Nodes that are not voters are learners.
+pub(crate) struct MemberSet {
+    pub(super) voters: BTreeSet<u64>,
+    pub(crate) nodes: BTreeMap<u64, Member>,
+}
+
+impl MemberSet {
+    pub(super) fn of(membership: &StoredMembership) -> Self {
+        Self {
+            voters: membership.voter_ids().collect(),
+            nodes: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
+        }
+    }
+
+    pub(super) fn learner(&self) -> Option<(u64, &Member)> {
+        let mut nodes = self.nodes.iter();
+        nodes
+            .find(|(id, _)| !self.voters.contains(id))
+            .map(|(id, member)| (*id, member))
+    }
+}
+
+/// Returns whether a change of voters is in progress. Both the old and the new voters then decide (Raft paper, section
+/// 6).
+pub(super) fn is_joint(membership: &StoredMembership) -> bool {
+    membership.membership().get_joint_config().len() > 1
+}
+
+/// Refuses a change unless a majority of the voters is alive both before and after it. The added node counts as alive.
+pub(super) fn check_quorum_with(
+    standing: &MemberSet,
+    alive: &BTreeSet<u64>,
+    added: Option<u64>,
+    removed: Option<u64>,
+) -> Result<(), AdminRefusal> {
+    let mut after = standing.voters.clone();
+    after.extend(added);
+    if let Some(removed) = removed {
+        after.remove(&removed);
+    }
+    let alive_after = |id| alive.contains(&id) || Some(id) == added;
+    if has_quorum(&after, alive_after) && has_quorum(&standing.voters, |id| alive.contains(&id)) {
+        return Ok(());
+    }
+    let silent: Vec<String> = after
+        .iter()
+        .filter(|id| !alive_after(**id))
+        .map(u64::to_string)
+        .collect();
+    Err(AdminRefusal::Conflict(format!(
+        "the change would leave the cluster without a quorum: {} of its voters would be unreachable ({})",
+        silent.len(),
+        silent.join(", ")
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_must_leave_a_living_majority() {
+        let quorum =
+            |voters: &[u64], alive: &[u64]| has_quorum(&voters.iter().copied().collect(), |id| alive.contains(&id));
+        assert!(quorum(&[1, 2, 3], &[1, 2]));
+        assert!(!quorum(&[1, 2, 3], &[1]));
+        // From three voters to two, of which one is unreachable.
+        assert!(!quorum(&[1, 2], &[1]));
+        assert!(quorum(&[1, 2], &[1, 2]));
+        // From three voters to four, of which one is unreachable.
+        assert!(quorum(&[1, 2, 3, 4], &[1, 2, 4]));
+        assert!(!quorum(&[1, 2, 3, 4], &[1, 4]));
+    }
+}

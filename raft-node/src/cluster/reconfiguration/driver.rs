@@ -1,0 +1,259 @@
+//! The leader's task that moves a membership change from one step to the next.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::ChangeMembers;
+use openraft::async_runtime::WatchReceiver;
+use quorate_storage::state::StateStore;
+use tokio::time::{Instant, timeout};
+
+use super::decisions::{MemberSet, check_quorum_with, is_joint};
+use super::progress::{Pending, change};
+use super::{COMMIT_TIMEOUT, POLL_INTERVAL};
+use crate::config::InitialMember;
+use crate::node::NodeCore;
+use crate::peers::Purpose;
+use crate::peers::admin::ChangeStep;
+use crate::peers::connection::Connection;
+use crate::peers::frame::{Reply, Request};
+use crate::peers::pool::DIAL_TIMEOUT;
+use crate::raft::types::Member;
+
+/// How long the leader tries to reach a node that is being added. After that, the node was probably never started or
+/// its address is wrong.
+const CONTACT_TIMEOUT: Duration = Duration::from_secs(600);
+/// A learner counts as caught up if it lacks at most this many entries. Fetching them takes only a moment.
+const CAUGHT_UP_ENTRIES: u64 = 256;
+
+impl<S: StateStore> NodeCore<S> {
+    /// Takes the next step of a change, if there is one and it can be taken.
+    async fn next_step(&self) {
+        let Ok(_turn) = self.changes.membership_lock.try_lock() else {
+            return;
+        };
+        let metrics = self.raft.server_metrics();
+        let (effective, committed) = {
+            let metrics = metrics.borrow_watched();
+            (
+                metrics.membership_config.clone(),
+                *metrics.committed_membership_config.log_id(),
+            )
+        };
+        if *effective.log_id() != committed {
+            return;
+        }
+        if is_joint(&effective) {
+            // An earlier leader began this joint change. The joint entry already determines the final voters.
+            tracing::info!("finishing a change of voters that an earlier leader began");
+            let nothing = ChangeMembers::AddVoterIds(BTreeSet::new());
+            if let Err(error) = self.commit_change(nothing).await {
+                tracing::warn!(?error, "failed to finish a change of voters");
+            }
+            return;
+        }
+        let standing = MemberSet::of(&effective);
+        if self.changes.clear_pending_if_member(&standing) {
+            self.book.set_candidate(None);
+        }
+        if let Some((id, member)) = standing.learner() {
+            self.promote(&standing, id, member.replaces).await;
+            return;
+        }
+        let pending = self.changes.progress().pending.clone();
+        if let Some(pending) = pending {
+            self.contact_node(pending).await;
+        }
+    }
+
+    async fn promote(&self, standing: &MemberSet, id: u64, replaces: Option<u64>) {
+        let replaces = replaces.filter(|old| standing.voters.contains(old));
+        let caught_up = {
+            let metrics = self.raft.metrics();
+            let metrics = metrics.borrow_watched();
+            let matched = metrics.replication.iter().flatten().find(|(of, _)| **of == id);
+            let matched = matched.and_then(|(_, matched)| matched.map(|log_id| log_id.index));
+            let last = metrics.last_log_index.unwrap_or(0);
+            matched.is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
+        };
+        // The new voter must have all files, so that no file has fewer copies after the change.
+        if !caught_up || !self.have_all_files(&[id].into()).await {
+            return;
+        }
+        let alive = self.answered_within(self.contact.lease());
+        if !alive.contains(&id) {
+            return;
+        }
+        if let Err(error) = check_quorum_with(standing, &alive, Some(id), replaces) {
+            tracing::warn!(
+                node = id,
+                ?error,
+                "a learner has caught up, but promoting it would risk the quorum"
+            );
+            return;
+        }
+        if replaces == Some(self.book.id) {
+            // This node is the one being replaced, so let the next leader make the change.
+            if let Err(error) = self.transfer_as_leader(None).await {
+                tracing::warn!(
+                    ?error,
+                    "failed to hand leadership over, which is needed to replace this node"
+                );
+            }
+            return;
+        }
+        let add = ChangeMembers::AddVoterIds([id].into());
+        let change_of_voters = match replaces {
+            Some(old) => ChangeMembers::Batch(vec![add, ChangeMembers::RemoveVoters([old].into())]),
+            None => add,
+        };
+        match self.commit_change(change_of_voters).await {
+            Ok(()) => {
+                self.changes
+                    .record_finished(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned()))
+            }
+            Err(error) => tracing::warn!(node = id, ?error, "failed to make a learner a voter"),
+        }
+    }
+
+    async fn contact_node(&self, pending: Pending) {
+        let id = pending.node.id;
+        let outcome = match self.identify_new_node(&pending).await {
+            Ok(member) => match timeout(COMMIT_TIMEOUT, self.raft.add_learner(id, member, false)).await {
+                Ok(Ok(_)) => {
+                    tracing::info!(node = id, "a node was made a learner");
+                    None
+                }
+                Ok(Err(error)) => Some((ChangeStep::Contacting, format!("failed to make it a learner: {error}"))),
+                Err(_) => Some((ChangeStep::Contacting, "no majority confirmed it in time".to_owned())),
+            },
+            Err(ContactError::Retryable(reason)) if pending.since.elapsed() < CONTACT_TIMEOUT => {
+                Some((ChangeStep::Contacting, reason))
+            }
+            Err(ContactError::Retryable(reason) | ContactError::Permanent(reason)) => {
+                Some((ChangeStep::Failed, reason))
+            }
+        };
+        let mut shown = self.changes.progress();
+        // The change may have been cancelled in the meantime.
+        if shown.pending.as_ref().is_none_or(|now| now.node != pending.node) {
+            return;
+        }
+        match outcome {
+            Some((ChangeStep::Contacting, detail)) => {
+                if let Some(now) = &mut shown.pending {
+                    now.detail = detail;
+                }
+            }
+            ended => {
+                shown.pending = None;
+                drop(shown);
+                self.book.set_candidate(None);
+                if let Some((step, detail)) = ended {
+                    self.changes.record_finished(pending.change(step, detail));
+                }
+            }
+        }
+    }
+
+    async fn identify_new_node(&self, pending: &Pending) -> Result<Member, ContactError> {
+        let InitialMember {
+            id,
+            peer_addr,
+            client_url,
+        } = pending.node.clone();
+        let connection = Connection::dial(peer_addr.clone(), &self.pool, id, Purpose::Bootstrap, DIAL_TIMEOUT)
+            .await
+            .map_err(|error| ContactError::Retryable(error.to_string()))?;
+        let greeted = &connection.greeted;
+        // A node that an earlier leader began to add already has entries and a vote. They belong to this cluster's log,
+        // so keeping them is correct, as for any server, and losing them would not be. A node learns the cluster id
+        // only from a member that knows its store, or through `--join` while it is still empty. Removed ids are refused
+        // before this point.
+        let is_of_this_cluster = greeted.cluster_id.is_some() && greeted.cluster_id == self.book.cluster_id();
+        if !greeted.empty && !is_of_this_cluster {
+            return Err(ContactError::Permanent(
+                "the node's data directory is not empty: start it with an empty one".to_owned(),
+            ));
+        }
+        let members = self.book.members();
+        if members.values().any(|member| member.store_id == greeted.store_id) {
+            return Err(ContactError::Permanent(
+                "another member has the same store id".to_owned(),
+            ));
+        }
+        let status = match connection.call(Request::Status, DIAL_TIMEOUT).await {
+            Ok(Reply::Status(status)) => status,
+            Ok(other) => return Err(ContactError::Retryable(format!("unexpected reply {other:?}"))),
+            Err(error) => return Err(ContactError::Retryable(error.to_string())),
+        };
+        // The cluster version cannot rise in the meantime, because this change holds the membership lock.
+        let supported = status.versions.check(self.applied.borrow().version);
+        supported.map_err(|unsupported| ContactError::Permanent(unsupported.of_node(id)))?;
+        Ok(Member {
+            peer_addr,
+            client_url,
+            store_id: greeted.store_id,
+            replaces: pending.replaces,
+        })
+    }
+
+    fn drop_pending(&self) {
+        let pending = self.changes.progress().pending.take();
+        if let Some(pending) = pending {
+            self.book.set_candidate(None);
+            let reason = "this node is no longer the leader: try again".to_owned();
+            self.changes.record_finished(pending.change(ChangeStep::Failed, reason));
+        }
+    }
+}
+
+enum ContactError {
+    Retryable(String),
+    Permanent(String),
+}
+
+/// Drives membership changes while this node leads. Also reports this node's addresses to the leader if they differ
+/// from those in the log.
+pub async fn drive_membership_changes<S: StateStore>(core: Arc<NodeCore<S>>, own: InitialMember) {
+    let mut metrics = core.raft.server_metrics();
+    let mut asked_to_move = None::<Instant>;
+    loop {
+        let (leads, has_work) = {
+            let now = metrics.borrow_and_update();
+            let membership = &now.membership_config;
+            let learners = membership.membership().learner_ids().next().is_some();
+            (
+                now.current_leader == Some(core.book.id),
+                learners || is_joint(membership),
+            )
+        };
+        let has_work = has_work || core.changes.progress().pending.is_some();
+        if leads && has_work {
+            core.next_step().await;
+        }
+        if !leads {
+            core.drop_pending();
+        }
+        let moved = core
+            .book
+            .members()
+            .get(&own.id)
+            .is_some_and(|member| (&member.peer_addr, &member.client_url) != (&own.peer_addr, &own.client_url));
+        if moved && asked_to_move.is_none_or(|at| at.elapsed() >= Duration::from_secs(1)) {
+            asked_to_move = Some(Instant::now());
+            core.report_own_address(&own).await;
+        }
+        let pause = if (leads && has_work) || moved {
+            POLL_INTERVAL
+        } else {
+            Duration::from_secs(5)
+        };
+        tokio::select! {
+            changed = metrics.changed() => if changed.is_err() { return },
+            () = core.changes.wake.notified() => {}
+            () = tokio::time::sleep(pause) => {}
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! The status and readiness that a node reports for itself and its cluster.
+
+use std::time::Duration;
+
+use openraft::ServerState;
+use openraft::async_runtime::WatchReceiver;
+use quorate_api::replica::{ClusterNode, ClusterStatus, RaftState};
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::cluster::reports::LAG_ENTRIES_MAX;
+use crate::node::{NOT_RECOVERED, NodeCore};
+use crate::peers::admin::Change;
+use crate::peers::frame::{NodeState, StatusReply};
+use crate::peers::resolver;
+
+/// How long `/v1/cluster` waits for a node before reporting it as unreachable.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
+
+impl<S: StateStore> NodeCore<S> {
+    pub fn raft_state(&self) -> NodeState {
+        match self.server.borrow_watched().state {
+            ServerState::Leader => NodeState::Leader,
+            ServerState::Candidate => NodeState::Candidate,
+            ServerState::Learner => NodeState::Learner,
+            ServerState::Follower | ServerState::Shutdown => NodeState::Follower,
+        }
+    }
+
+    pub fn status_answer(&self) -> StatusReply {
+        let metrics = self.raft.metrics();
+        let (term, last_log) = {
+            let metrics = metrics.borrow_watched();
+            (metrics.current_term, metrics.last_log_index.unwrap_or(0))
+        };
+        StatusReply {
+            id: self.book.id,
+            state: self.raft_state(),
+            term,
+            last_log,
+            applied: self.applied.borrow().index(),
+            disk_low: self.disk.is_low(),
+            changes: self.changes_shown(),
+            versions: self.versions,
+        }
+    }
+
+    pub(crate) fn readiness(&self) -> Result<(), String> {
+        if self.stopping.is_cancelled() {
+            return Err("this node is shutting down".to_owned());
+        }
+        if !self.book.has_members() {
+            return Err("the cluster is not initialised yet".to_owned());
+        }
+        let Some(leader) = self.live_leader() else {
+            return Err("no leader is known".to_owned());
+        };
+        if self.failover.misses_leader() {
+            let addrs = self.book.peer_addrs(leader).join(" or ");
+            return Err(format!("it cannot reach the leader, node {leader}, at {addrs}"));
+        }
+        let committed = self.data.borrow_watched().local_committed.map_or(0, |id| id.index);
+        let now = *self.applied.borrow();
+        if !self.has_recovered(&now) {
+            return Err(NOT_RECOVERED.to_owned());
+        }
+        let applied = now.index();
+        if applied + LAG_ENTRIES_MAX < committed {
+            return Err(format!("it has applied {applied} of {committed} committed entries"));
+        }
+        self.reports.behind(now.log_id).map_or(Ok(()), Err)
+    }
+
+    /// Returns why this member is behind or refused, as far as the member has reported it.
+    pub(crate) fn node_problem(&self, id: u64) -> Option<String> {
+        let applied = self.applied.borrow().log_id;
+        match id == self.book.id {
+            true => self.reports.behind(applied),
+            false => self.reports.problem(id),
+        }
+    }
+
+    /// Returns the peer addresses of members whose last look-up failed, each with the cause.
+    pub(crate) fn unresolved_names(&self) -> Vec<(String, String)> {
+        let names = self.book.members().into_values().map(|member| member.peer_addr);
+        let failed = names.filter_map(|name| resolver::SYSTEM.error(&name).map(|error| (name, error)));
+        failed.collect()
+    }
+
+    pub(crate) async fn cluster_status(&self, deadline: Instant) -> ClusterStatus {
+        let membership = self.server.borrow_watched().membership_config.clone();
+        let voters: Vec<u64> = membership.voter_ids().collect();
+        let members = self.book.members();
+        let within = deadline.saturating_duration_since(Instant::now()).min(STATUS_TIMEOUT);
+        let (mut answers, ()) = tokio::join!(self.poll_members_within(within), self.collect_reports(within));
+        let leader = self.live_leader();
+        let changes = answers
+            .values()
+            .flatten()
+            .find(|answer| Some(answer.id) == leader)
+            .map(|answer| answer.changes.clone())
+            .unwrap_or_default();
+        let leader_last = answers
+            .values()
+            .flatten()
+            .find(|answer| Some(answer.id) == leader)
+            .map(|answer| answer.last_log);
+        let nodes: Vec<ClusterNode> = members
+            .iter()
+            .map(|(id, member)| {
+                let answer = answers.remove(id).flatten();
+                let (state, last_log, applied) = match &answer {
+                    Some(answer) => (answer.state.into_api(), answer.last_log, answer.applied),
+                    None => (RaftState::Unreachable, 0, 0),
+                };
+                ClusterNode {
+                    id: *id,
+                    client_url: member.client_url.clone(),
+                    peer_addr: member.peer_addr.clone(),
+                    voter: voters.contains(id),
+                    state,
+                    last_log,
+                    applied,
+                    lag: leader_last.unwrap_or(last_log).saturating_sub(applied),
+                }
+            })
+            .collect();
+        let is_current = |node: &ClusterNode| {
+            node.state != RaftState::Unreachable && node.lag <= LAG_ENTRIES_MAX && self.node_problem(node.id).is_none()
+        };
+        let current = nodes.iter().filter(|node| node.voter && is_current(node)).count();
+        let majority = voters.len() / 2 + 1;
+        let term = self.raft.metrics().borrow_watched().current_term;
+        ClusterStatus {
+            cluster_id: self.book.cluster_id().unwrap_or_default(),
+            version: self.applied.borrow().version,
+            nodes,
+            leader,
+            term,
+            failures_tolerated: current.saturating_sub(majority) as u64,
+            changes: changes.into_iter().map(Change::into_api).collect(),
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Background maintenance of stored contents. A node reads all of them to find damage while other nodes still have
+//! intact copies. It also removes the contents that the state does not reference.
+
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use quorate_state_machine::{Revision, SpaceId, contents};
+use quorate_storage::files::{FileDir, blocks};
+use quorate_storage::state::StateStore;
+use tokio::time::sleep;
+
+use super::Files;
+use super::upload::REPLICATE_TIMEOUT_MAX;
+use crate::peers::files::FileReply;
+
+/// The pause per checked block. It limits checking to 16 MiB per second.
+const CHECK_PAUSE: Duration = Duration::from_millis(16);
+/// The time from the end of one check to the start of the next.
+const CHECK_EVERY: Duration = Duration::from_hours(24);
+const SWEEP_EVERY: Duration = Duration::from_mins(30);
+/// How long an unreferenced content is kept. It may be an upload whose log entry has not been applied yet.
+const UNREFERENCED_GRACE: Duration = Duration::from_hours(1);
+const _: () = assert!(2 * REPLICATE_TIMEOUT_MAX.as_secs() <= UNREFERENCED_GRACE.as_secs());
+
+impl<S: StateStore> Files<S> {
+    pub(super) async fn keep_checking(self: Arc<Self>) {
+        // After a crash the state lacks the newest contents until the log is applied again.
+        let mut applied = self.core.applied.clone();
+        if applied.wait_for(|now| self.core.has_recovered(now)).await.is_err() {
+            return;
+        }
+        loop {
+            if let Err(error) = self.check().await {
+                tracing::warn!(%error, "failed to check the stored files");
+            }
+            sleep(CHECK_EVERY).await;
+        }
+    }
+
+    /// Reads every block. That is enough for repair, because a failed read causes the content to be fetched again.
+    async fn check(&self) -> io::Result<()> {
+        let mut after = Revision(0);
+        loop {
+            let page = self.referenced_after(after).await?;
+            let Some(&(last, _)) = page.last() else { return Ok(()) };
+            for (_, content) in page {
+                for block in 0..blocks(content) {
+                    sleep(CHECK_PAUSE).await;
+                    if self.read_here(content, block).await == FileReply::Lacking {
+                        break;
+                    }
+                }
+            }
+            after = last;
+        }
+    }
+
+    pub(super) async fn keep_sweeping(self: Arc<Self>) {
+        // The first round only marks unreferenced contents and removes none, so it needs no leader.
+        let mut is_current = false;
+        let mut now = Instant::now();
+        loop {
+            let backup = self.core.backups.oldest_began();
+            let state = self.core.state.clone();
+            let is_due = move |since| is_current && is_due(since, now, backup);
+            match self.on_disk(move |dir| sweep(dir, &state, is_due)).await {
+                Ok(bytes) => self.disk_bytes.set(bytes.cast_signed()),
+                Err(error) => tracing::warn!(%error, "failed to remove unreferenced files"),
+            }
+            sleep(SWEEP_EVERY).await;
+            now = Instant::now();
+            // Catch up first, because a stale state does not reference the newest contents.
+            is_current = self.core.catch_up().await.is_ok();
+        }
+    }
+}
+
+/// Returns whether an unreferenced content may be removed. A backup that began before the content was found
+/// unreferenced may still need it.
+fn is_due(unnamed_since: Instant, now: Instant, oldest_backup: Option<Instant>) -> bool {
+    now - unnamed_since >= UNREFERENCED_GRACE && oldest_backup.is_none_or(|began| unnamed_since < began)
+}
+
+/// Removes the unreferenced contents that are due. Returns the total size of the stored contents before the removal.
+fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> bool) -> io::Result<u64> {
+    let mut total = 0;
+    for first_byte in 0..=u8::MAX {
+        let (digests, bytes) = dir.list(first_byte).unwrap_or_else(|error| {
+            tracing::warn!(%error, first_byte, "failed to list stored files");
+            Default::default()
+        });
+        total += bytes;
+        for digest in digests {
+            let is_named = state.read_once(|view| contents::is_referenced(view, SpaceId::MAIN, digest));
+            match is_named.map_err(io::Error::other)? {
+                true => dir.spare(digest),
+                false => dir.sweep(digest, Instant::now(), &is_due)?,
+            }
+        }
+    }
+    Ok(total)
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::files::{File, FileId, LinkKey};
+    use quorate_state_machine::{AddFile, EntryMeta, Overlay, RaiseVersion, VERSION_MAX, apply};
+    use quorate_storage::state::{Applied, MemoryState};
+
+    use super::*;
+    use crate::raft::internal_command::internal_command;
+
+    #[test]
+    fn the_second_sweep_removes_what_the_state_does_not_name() {
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = FileDir::open(temporary.path()).unwrap();
+        let contents = ["named", "unnamed"].map(|text| {
+            let mut writer = dir.begin().unwrap();
+            writer.write(text.as_bytes()).unwrap();
+            writer.finish().unwrap()
+        });
+        let state = MemoryState::new();
+        sweep(&dir, &state, |_| true).unwrap();
+        assert_eq!(contents.map(|content| dir.has(content)), [true, true]);
+
+        let file = File {
+            id: FileId([1; 16]),
+            content: contents[0],
+            media_type: "text/plain".to_owned(),
+            name: None,
+            pixels: None,
+        };
+        let add = AddFile {
+            file,
+            link_key: LinkKey([2; 32]),
+            quota_bytes: u64::MAX,
+            is_stored: true,
+        };
+        let changes = state.read(|view| {
+            let mut overlay = Overlay::new(view);
+            for command in [RaiseVersion { to: VERSION_MAX }.into(), add.into()] {
+                apply(&mut overlay, EntryMeta::default(), internal_command(command, "test")).unwrap();
+            }
+            overlay.into_changes()
+        });
+        state.write(changes, &Applied::default()).unwrap();
+        sweep(&dir, &state, |_| true).unwrap();
+        assert_eq!(contents.map(|content| dir.has(content)), [true, false]);
+    }
+
+    #[test]
+    fn an_unnamed_content_stays_for_an_hour_and_for_backups_that_may_name_it() {
+        let begin = Instant::now();
+        let at = |minutes| begin + Duration::from_mins(minutes);
+        assert!(!is_due(at(10), at(69), None));
+        assert!(is_due(at(10), at(70), None));
+        assert!(!is_due(at(10), at(700), Some(at(9))));
+        assert!(is_due(at(10), at(70), Some(at(11))));
+    }
+}

@@ -1,0 +1,99 @@
+//! Makes the leader propose a tick when something is due to expire. Expiry itself does not depend on ticks, but they
+//! notify the waiters of a lock and the streams of a session in time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver;
+use quorate_state_machine::apply::{Response, Swept};
+use quorate_state_machine::version::{BUS, LOCKS_SESSIONS_EDITS};
+use quorate_state_machine::{Command, Tick};
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::raft::state_machine::AppliedState;
+
+/// A tick that is not committed within this time is proposed again. A duplicate tick is harmless.
+const TICK_TIMEOUT: Duration = Duration::from_secs(5);
+/// The delay after a tick that failed because there was no majority or the proposal queue was full.
+const RETRY_AFTER: Duration = Duration::from_millis(50);
+/// A new leader continues from the clock of the last write, so in an idle store a failover would restart every ttl. To
+/// limit that, a tick stores the clock after 1/`CLOCK_STEPS` of the time until the next expiry, but at most once a
+/// second.
+const CLOCK_STEPS: u64 = 16;
+const CLOCK_STEP_MS_MIN: u64 = 1000;
+
+/// Proposes ticks whenever this node leads.
+pub async fn sweep_expired<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut next_expiry = core.next_expiry.clone();
+    let mut leadership = core.raft.server_metrics();
+    loop {
+        drop(leadership.borrow_and_update());
+        next_expiry.mark_unchanged();
+        let now = *core.applied.borrow();
+        let until_due = core.until_next_expiry(&now);
+        tokio::select! {
+            () = sleep_for(until_due) => {
+                if !core.tick().await {
+                    tokio::time::sleep(RETRY_AFTER).await;
+                }
+            }
+            changed = next_expiry.changed() => if changed.is_err() { return },
+            changed = leadership.changed() => if changed.is_err() { return },
+        }
+    }
+}
+
+/// Sleeps for `time`, or forever if it is `None`.
+async fn sleep_for(time: Option<Duration>) {
+    match time {
+        Some(time) => tokio::time::sleep(time).await,
+        None => std::future::pending().await,
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Returns the time until the next tick is due, by this leader's clock. Returns `None` if nothing will expire or
+    /// this node does not lead. A call at the start of a leadership also starts that clock.
+    fn until_next_expiry(&self, now: &AppliedState) -> Option<Duration> {
+        if !self.leads() || now.version < LOCKS_SESSIONS_EDITS {
+            return None;
+        }
+        let clock_ms = self.clock.elapsed_ms(self.term(), now.elapsed_ms);
+        let mut next_ms = now.next_expiry_ms?;
+        if now.version >= BUS {
+            let left_ms = next_ms.saturating_sub(now.elapsed_ms);
+            next_ms = next_ms.min(now.elapsed_ms + (left_ms / CLOCK_STEPS).max(CLOCK_STEP_MS_MIN));
+        }
+        Some(Duration::from_millis(next_ms.saturating_sub(clock_ms)))
+    }
+
+    /// Proposes a tick and returns whether it was applied. Anything that it leaves over is due again immediately.
+    async fn tick(&self) -> bool {
+        let deadline = Instant::now() + TICK_TIMEOUT;
+        match self
+            .proposer
+            .propose(
+                internal_command(Command::Tick(Tick), INTERNAL_REQUEST_ID)
+                    .encode()
+                    .into(),
+                deadline,
+            )
+            .await
+        {
+            Ok(outcome) => match outcome.response {
+                Ok(Response::Swept(Swept { .. })) => true,
+                other => {
+                    tracing::error!(?other, "a tick got an unexpected response");
+                    false
+                }
+            },
+            Err(error) => {
+                tracing::debug!(?error, "failed to commit a tick");
+                false
+            }
+        }
+    }
+}

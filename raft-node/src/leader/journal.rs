@@ -1,0 +1,64 @@
+//! Keeps the journal bounded (see `quorate_state_machine::journal`). The leader proposes how far to trim it. All nodes
+//! trim the same changes when they apply that command, regardless of their own settings.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_state_machine::{Command, SpaceId, TrimJournal, journal};
+use quorate_storage::block_in_place_if;
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+
+/// How often the journal's bounds are checked. A check costs about thirty reads.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// A proposal that is not committed within this time is repeated at the next check.
+const TRIM_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How much of the journal is kept. A reader that falls further behind must start over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct JournalBounds {
+    /// The maximum age of a change, measured on the replicated clock.
+    pub age_max: Duration,
+    pub changes_max: u64,
+}
+
+/// Trims the journal regularly whenever this node leads.
+pub async fn keep_journal_bounded<S: StateStore>(core: Arc<NodeCore<S>>, bounds: JournalBounds) {
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL.min(bounds.age_max / 8)).await;
+        if core.leads() {
+            core.trim_journal(bounds).await;
+            if let Err(error) = core.delete_stale_audit_cursors().await {
+                (core.on_fatal)(error.to_string());
+            }
+        }
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    async fn trim_journal(&self, bounds: JournalBounds) {
+        let age_max_ms = u64::try_from(bounds.age_max.as_millis()).unwrap_or(u64::MAX);
+        let before_ms = self.applied.borrow().estimated_ms().saturating_sub(age_max_ms);
+        let look = || {
+            self.state
+                .read(|view| journal::trim_target(view, SpaceId::MAIN, before_ms, bounds.changes_max))
+        };
+        let through = match block_in_place_if(true, look) {
+            Ok(Some(through)) => through,
+            Ok(None) => return,
+            Err(error) => return (self.on_fatal)(error.to_string()),
+        };
+        let command = internal_command(Command::TrimJournal(TrimJournal { through }), INTERNAL_REQUEST_ID).encode();
+        match self
+            .proposer
+            .propose(command.into(), Instant::now() + TRIM_TIMEOUT)
+            .await
+        {
+            Ok(_) => tracing::debug!(%through, "the journal was trimmed"),
+            Err(error) => tracing::debug!(?error, "the journal was not trimmed"),
+        }
+    }
+}

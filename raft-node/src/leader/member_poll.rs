@@ -1,0 +1,89 @@
+//! The member poll: twice a second, the leader asks every member for its status. From the replies it decides whether
+//! the disks have space for writes, whether the cluster version can be raised, and whether to drop the lock waiters of
+//! a node that is gone.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use openraft::async_runtime::WatchReceiver;
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::leader::orphaned_waiters::AbsentNodes;
+use crate::leader::version_upgrade::VersionUpgrade;
+use crate::node::NodeCore;
+use crate::peers::Purpose;
+use crate::peers::frame::{MemberPoll, Reply, Request};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The poll interval while the cluster version is below this build's maximum. A new cluster should reach the highest
+/// common version quickly, before a node can die and hold the version back.
+const UPGRADE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(400);
+/// The time-out in network round trips, used if it exceeds `POLL_TIMEOUT`. Dialling, the handshake and the request take
+/// one each.
+const POLL_ROUND_TRIPS: u32 = 6;
+
+impl<S: StateStore> NodeCore<S> {
+    pub(crate) async fn poll_members(&self) -> MemberPoll {
+        self.poll_members_within(self.poll_timeout()).await
+    }
+
+    /// Returns the time-out for a periodic request to a member.
+    pub(crate) fn poll_timeout(&self) -> Duration {
+        POLL_TIMEOUT.max(self.round_trips.expected() * POLL_ROUND_TRIPS)
+    }
+
+    /// Asks all members for their status concurrently, this node included.
+    pub(crate) async fn poll_members_within(&self, within: Duration) -> MemberPoll {
+        let answers = self.book.members().into_keys().map(|id| async move {
+            if id == self.book.id {
+                return (id, Some(self.status_answer()));
+            }
+            let connected = self.pool.is_connected(id, Purpose::Control);
+            let begun = Instant::now();
+            match self.pool.call(id, Purpose::Control, Request::Status, within).await {
+                Ok(Reply::Status(answer)) => {
+                    if connected {
+                        self.round_trips.measured(id, begun.elapsed());
+                    }
+                    (id, Some(answer))
+                }
+                _ => (id, None),
+            }
+        });
+        join_all(answers).await.into_iter().collect()
+    }
+}
+
+/// Polls the members as soon as this node becomes the leader, and then periodically while it leads.
+pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut raising = VersionUpgrade::default();
+    let mut absent = AbsentNodes::default();
+    let mut leadership = core.raft.server_metrics();
+    loop {
+        drop(leadership.borrow_and_update());
+        let mut pause = POLL_INTERVAL;
+        if core.leads() {
+            let survey = core.poll_members().await;
+            let voters = core.raft.voter_ids().collect();
+            core.disk.update_from_poll(&voters, &survey);
+            raising.on_poll(&core, &survey);
+            absent.on_poll(&core, &survey);
+            if let Some(advice) = core.round_trips.advice() {
+                tracing::warn!("{advice}");
+            }
+            if core.applied.borrow().version < core.versions.max {
+                pause = UPGRADE_POLL_INTERVAL;
+            }
+        } else {
+            core.disk.clear_poll();
+            absent = AbsentNodes::default();
+        }
+        tokio::select! {
+            () = tokio::time::sleep(pause) => {}
+            changed = leadership.changed() => if changed.is_err() { return },
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! Background tasks that act only while this node leads. They change the state by proposing commands, so all nodes make
+//! the same changes, and a new leader continues the work.
+
+pub mod expiry;
+pub mod journal;
+pub mod member_poll;
+pub mod orphaned_waiters;
+pub(crate) mod retention;
+pub mod version_upgrade;

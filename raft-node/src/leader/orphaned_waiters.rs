@@ -1,0 +1,139 @@
+//! Drops the lock waiters of a node that is gone. A node normally drops a waiter when the waiter's connection closes. A
+//! dead node cannot do that, so the lock would be granted to one dead waiter after another, for one ttl each. Therefore
+//! the leader drops the waiters of a node that has been silent for a while, and a restarted node drops those of its
+//! earlier runs.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_api::replica::{ReplicaError, WriteOptions};
+use quorate_state_machine::apply::{Response, Swept};
+use quorate_state_machine::version::LOCKS_SESSIONS_EDITS;
+use quorate_state_machine::{Command, DropWaiters, Fatal, RunId, SpaceId, locks};
+use quorate_storage::state::StateStore;
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::peers::frame::MemberPoll;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+
+/// How long a node, which is polled twice a second, may be silent before it counts as gone. Including the time to
+/// notice and to propose, its waiters are dropped within two seconds, as the API's contract says. A node that was only
+/// slow tells its waiters that their wait has ended.
+const GONE_AFTER: Duration = Duration::from_secs(1);
+const DROP_TIMEOUT: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// The leader's state for dropping the waiters of silent nodes.
+#[derive(Default)]
+pub(crate) struct AbsentNodes {
+    /// The nodes that have waiters and do not answer, with the time since which each has been silent.
+    silent: BTreeMap<u64, Instant>,
+    under_way: Option<JoinHandle<()>>,
+}
+
+impl AbsentNodes {
+    /// Processes a member poll, and starts dropping the waiters of a node that is gone.
+    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
+        // If no majority answers this leader, then it is the leader that is cut off, not the others.
+        if !core.holds_lease() {
+            self.silent.clear();
+            return;
+        }
+        let homes = match core.nodes_with_waiters() {
+            Ok(homes) => homes,
+            Err(error) => return (core.on_fatal)(error.to_string()),
+        };
+        let answers = |node: &u64| matches!(survey.get(node), Some(Some(_)));
+        self.silent.retain(|node, _| homes.contains(node) && !answers(node));
+        for node in homes.into_iter().filter(|node| !answers(node)) {
+            let since = *self.silent.entry(node).or_insert_with(Instant::now);
+            let busy = self.under_way.as_ref().is_some_and(|task| !task.is_finished());
+            // A node that has left the cluster will not return, so do not wait for it.
+            if !busy && (since.elapsed() >= GONE_AFTER || !survey.contains_key(&node)) {
+                tracing::info!(node, "dropping the lock waiters of a node that is gone");
+                self.under_way = Some(tokio::spawn(drop_waiters_of_node(core.clone(), node)));
+            }
+        }
+    }
+}
+
+/// Drops the waiters of this node's earlier runs. Runs once, after startup.
+pub async fn drop_orphaned_waiters_at_start<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let (node, run) = (core.book.id, core.run);
+    let mut applied = core.applied.clone();
+    if applied
+        .wait_for(|now| now.version >= LOCKS_SESSIONS_EDITS)
+        .await
+        .is_err()
+    {
+        return;
+    }
+    // Catch up first, so that the state includes the waiters that earlier runs proposed.
+    while core.catch_up().await.is_err() {
+        if core.stopping.is_cancelled() {
+            return;
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+    match core.nodes_with_waiters() {
+        // These waiters may belong to this run or to an earlier one. Applying the command tells them apart.
+        Ok(homes) if homes.contains(&node) => drop_waiters_of_earlier_runs(core, node, run).await,
+        Ok(_) => {}
+        Err(error) => (core.on_fatal)(error.to_string()),
+    }
+}
+
+/// Drops all waiters of a silent node. The command is proposed only on this node, as the leader: it is never forwarded,
+/// and not retried after a failure. The next member poll decides again, because the node may be back by then.
+async fn drop_waiters_of_node<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) {
+    let command = internal_command(
+        Command::DropWaiters(DropWaiters { node, except: None }),
+        INTERNAL_REQUEST_ID,
+    )
+    .encode();
+    loop {
+        let deadline = Instant::now() + DROP_TIMEOUT;
+        match core.proposer.propose(command.clone().into(), deadline).await {
+            Ok(outcome) => match outcome.response {
+                Ok(Response::Swept(Swept { more: true })) => {}
+                Ok(_) => return,
+                Err(refused) => return tracing::error!(reason = %refused.detail, "waiters were not dropped"),
+            },
+            Err(error) => return tracing::debug!(?error, node, "waiters were not dropped"),
+        }
+    }
+}
+
+/// Drops the waiters of this node's earlier runs. The command may be forwarded to the leader and is retried until it is
+/// applied. That is safe, because it never affects the waiters of this run.
+async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run: RunId) {
+    let except = Some(run);
+    let command = internal_command(Command::DropWaiters(DropWaiters { node, except }), INTERNAL_REQUEST_ID).encode();
+    loop {
+        let options = WriteOptions {
+            deadline: Instant::now().into_std() + DROP_TIMEOUT,
+            redirect: false,
+        };
+        match core.write_command(command.clone().into(), options).await {
+            Ok(outcome) => match outcome.response {
+                Ok(Response::Swept(Swept { more: true })) => {}
+                Ok(_) => return,
+                Err(refused) => return tracing::error!(reason = %refused.detail, "waiters were not dropped"),
+            },
+            Err(ReplicaError::ShuttingDown) => return,
+            Err(error) => {
+                tracing::warn!(%error, "failed to drop the lock waiters of an earlier run, trying again");
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+        }
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    fn nodes_with_waiters(&self) -> Result<Vec<u64>, Fatal> {
+        self.state.read(|view| locks::nodes_with_waiters(&view, SpaceId::MAIN))
+    }
+}

@@ -1,0 +1,140 @@
+//! The leader's background deletion. It removes messages that exceed a room's retention, redacts a user's messages
+//! after a bulk request, and removes unreferenced files. Every step is a command, so all nodes do the same and a new
+//! leader can continue the work.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use quorate_state_machine::apply::{Response, Swept};
+use quorate_state_machine::purges::{RedactionStep, next_task};
+use quorate_state_machine::{
+    AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom, files, retention,
+};
+use quorate_storage::block_in_place_if;
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+
+/// How often the leader checks for pending redactions. A check is usually one read.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the rooms with a retention limit are checked.
+const TRIM_EVERY: Duration = Duration::from_secs(20);
+/// The number of such rooms that are checked per read.
+const ROOMS_AT_ONCE: usize = 1000;
+/// The number of messages that are scanned before the progress is saved.
+const MESSAGES_AT_ONCE: usize = 1000;
+/// The maximum number of redactions in flight: enough to share log entries, few enough to leave capacity for other
+/// writes.
+const REDACTIONS_AT_ONCE: usize = 64;
+/// A command that is not committed within this time is retried at the next check.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Runs redactions and retention whenever this node leads.
+pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut trimmed = Instant::now();
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if !core.leads() {
+            continue;
+        }
+        while core.redact_next().await {}
+        if trimmed.elapsed() >= TRIM_EVERY {
+            core.trim_rooms().await;
+            core.sweep_files().await;
+            trimmed = Instant::now();
+        }
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Redacts the next batch of messages. Returns whether more work may be ready.
+    async fn redact_next(&self) -> bool {
+        let look = || self.state.read(|view| next_task(view, SpaceId::MAIN, MESSAGES_AT_ONCE));
+        let task = match block_in_place_if(true, look) {
+            Ok(Some(task)) => task,
+            Ok(None) => return false,
+            Err(error) => {
+                (self.on_fatal)(error.to_string());
+                return false;
+            }
+        };
+        let RedactionStep {
+            room,
+            began,
+            room_name,
+            messages,
+            next,
+        } = task;
+        let redact = messages.into_iter().map(|seq| {
+            let room = room_name.clone();
+            self.propose_own(Command::RedactMessage(RedactMessage { room, seq }))
+        });
+        let answers: Vec<Option<Result<Response, _>>> = futures::stream::iter(redact)
+            .buffer_unordered(REDACTIONS_AT_ONCE)
+            .collect()
+            .await;
+        if answers.iter().any(Option::is_none) {
+            return false;
+        }
+        // Count only successes: the command is refused if the message was redacted in the meantime.
+        let redacted = answers.iter().flatten().filter(|answer| answer.is_ok()).count() as u64;
+        let advance = AdvanceRedactions {
+            room,
+            began,
+            next,
+            redacted,
+        };
+        self.propose_own(Command::AdvanceRedactions(advance)).await.is_some()
+    }
+
+    async fn trim_rooms(&self) {
+        let mut after: Option<RoomId> = None;
+        loop {
+            let now_ms = self.applied.borrow().estimated_ms();
+            let look = || {
+                self.state
+                    .read(|view| retention::rooms_to_trim(view, SpaceId::MAIN, now_ms, after, ROOMS_AT_ONCE))
+            };
+            let (rooms, last) = match block_in_place_if(true, look) {
+                Ok(found) => found,
+                Err(error) => return (self.on_fatal)(error.to_string()),
+            };
+            for room in rooms {
+                while let Some(Ok(Response::Swept(Swept { more: true }))) =
+                    self.propose_own(Command::TrimRoom(TrimRoom { room })).await
+                {}
+            }
+            match last {
+                Some(last) => after = Some(last),
+                None => return,
+            }
+        }
+    }
+
+    async fn sweep_files(&self) {
+        let now_ms = self.applied.borrow().estimated_ms();
+        let look = || self.state.read(|view| files::is_sweep_due(view, SpaceId::MAIN, now_ms));
+        match block_in_place_if(true, look) {
+            Ok(true) => {}
+            Ok(false) => return,
+            Err(error) => return (self.on_fatal)(error.to_string()),
+        }
+        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(SweepFiles.into()).await {}
+    }
+
+    /// Proposes a command as this node. Returns `None` if no majority confirmed it, or this node has lost leadership.
+    async fn propose_own(&self, command: Command) -> Option<Result<Response, quorate_state_machine::Rejection>> {
+        let command = internal_command(command, INTERNAL_REQUEST_ID).encode();
+        let deadline = Instant::now() + TIMEOUT;
+        match self.proposer.propose(command.into(), deadline).await {
+            Ok(outcome) => Some(outcome.response),
+            Err(error) => {
+                tracing::debug!(?error, "failed to commit a retention command; it is retried later");
+                None
+            }
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! Version upgrades: the leader raises the cluster version once all members support it, and reports which members do
+//! not.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_api::replica::ReplicaError;
+use quorate_state_machine::{Command, RaiseVersion};
+use quorate_storage::state::StateStore;
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use crate::cluster::versions::Supported;
+use crate::node::NodeCore;
+use crate::peers::frame::MemberPoll;
+use crate::raft::internal_command::{CLUSTER_VERSION, internal_command};
+
+/// The time-out for proposing a version upgrade. After it, the leader decides again; the earlier proposal may still
+/// commit.
+const RAISE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a command waits for the cluster version that it needs. A newly elected leader must poll all members before
+/// it can raise the version.
+const VERSION_UPGRADE_WAIT: Duration = Duration::from_secs(2);
+
+/// The versions that each member's build supports, by node id. `None` if the member did not reply.
+type Builds = BTreeMap<u64, Option<Supported>>;
+
+fn builds(survey: &MemberPoll) -> Builds {
+    let of = |(id, answer): (&u64, &Option<_>)| {
+        (
+            *id,
+            answer
+                .as_ref()
+                .map(|answer: &crate::peers::frame::StatusReply| answer.versions),
+        )
+    };
+    survey.iter().map(of).collect()
+}
+
+/// Returns the highest version that all members support, if it is above `version`. Returns `None` unless all members
+/// have replied, because a silent member may run any build.
+fn upgrade_target(version: u32, builds: &Builds) -> Option<u32> {
+    let all: Option<Vec<u32>> = builds.values().map(|build| build.map(|build| build.max)).collect();
+    all?.into_iter().min().filter(|common| *common > version)
+}
+
+/// Describes the members that keep the cluster below version `wanted`. Returns an empty string if there are none.
+fn describe_blockers(wanted: u32, builds: &Builds) -> String {
+    let words: Vec<String> = builds
+        .iter()
+        .filter_map(|(id, build)| match build {
+            Some(build) if build.max >= wanted => None,
+            Some(build) => Some(format!("node {id} (its build supports {} to {})", build.min, build.max)),
+            None => Some(format!("node {id} (it does not answer)")),
+        })
+        .collect();
+    words.join(", ")
+}
+
+/// The leader's state for raising the version once all members support it.
+#[derive(Default)]
+pub(crate) struct VersionUpgrade {
+    under_way: Option<JoinHandle<()>>,
+    /// The members that hold the version back, as last logged.
+    last_logged: String,
+}
+
+impl VersionUpgrade {
+    /// Processes a member poll: starts an upgrade if one is possible, or else logs which members hold it back.
+    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
+        let version = core.applied.borrow().version;
+        let builds = builds(survey);
+        if let Some(to) = upgrade_target(version, &builds) {
+            // Run one upgrade at a time. Its task ends when the outcome is known or the proposal has timed out.
+            if self.under_way.as_ref().is_none_or(JoinHandle::is_finished) {
+                self.under_way = Some(tokio::spawn(raise(core.clone(), builds, to)));
+            }
+            return;
+        }
+        let holding = match core.versions.max > version {
+            true => describe_blockers(core.versions.max, &builds),
+            false => String::new(),
+        };
+        if self.last_logged != holding {
+            if !holding.is_empty() {
+                tracing::info!(version, by = %holding, "the cluster version is held back");
+            }
+            self.last_logged = holding;
+        }
+    }
+}
+
+async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
+    // Hold the membership lock, so that no node that might lack the new version is added meanwhile. If the lock is
+    // taken, the next member poll tries again soon.
+    let Some(_turn) = core.changes.try_lock_membership() else {
+        return;
+    };
+    let effective = core
+        .raft
+        .with_raft_state(|state| state.membership_state.effective().clone())
+        .await;
+    let Ok(effective) = effective else { return };
+    if !effective.nodes().map(|(id, _)| id).eq(builds.keys()) {
+        return;
+    }
+    let command = internal_command(Command::RaiseVersion(RaiseVersion { to }), CLUSTER_VERSION).encode();
+    if core.disk.refuses(&command) {
+        return;
+    }
+    let deadline = Instant::now() + RAISE_TIMEOUT;
+    match core
+        .proposer
+        .propose(command.into(), deadline)
+        .await
+        .map(|outcome| outcome.response)
+    {
+        Ok(Ok(_)) => tracing::info!(version = to, "the cluster version was raised: all members support it"),
+        // An earlier proposal with an unknown outcome has been committed after all.
+        Ok(Err(refused)) => tracing::info!(reason = %refused.detail, "the cluster version was not raised"),
+        Err(error) => tracing::warn!(?error, "failed to raise the cluster version"),
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Waits briefly for the cluster version that a command needs. A new cluster, or one whose last node was just
+    /// upgraded, reaches it soon. The command must not be proposed earlier, because an older build could not read it.
+    pub(crate) async fn await_version(&self, needed: u32, deadline: Instant) -> Result<(), ReplicaError> {
+        if self.applied.borrow().version >= needed {
+            return Ok(());
+        }
+        let mut applied = self.applied.clone();
+        let raised = applied.wait_for(|now| now.version >= needed);
+        let until = deadline.min(Instant::now() + VERSION_UPGRADE_WAIT);
+        let in_time = tokio::time::timeout_at(until, raised).await.is_ok();
+        if in_time {
+            return Ok(());
+        }
+        let refused = self.require_version(needed, "this request").await;
+        refused.map_err(ReplicaError::NotReady)
+    }
+
+    /// Returns an error if the cluster version is below `needed`. The error names the members that hold it back.
+    pub(crate) async fn require_version(&self, needed: u32, what: &str) -> Result<(), String> {
+        let version = self.applied.borrow().version;
+        if version >= needed {
+            return Ok(());
+        }
+        let holding = describe_blockers(needed, &builds(&self.poll_members().await));
+        let why = match holding.is_empty() {
+            true => "the version is being raised, so try again".to_owned(),
+            false => format!("held back by {holding}"),
+        };
+        Err(format!(
+            "{what} needs cluster version {needed}, and the cluster is at version {version}: {why}"
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn builds_of(maxima: &[Option<u32>]) -> Builds {
+        let build = |max: Option<u32>| max.map(|max| Supported { min: 1, max });
+        (1..).zip(maxima).map(|(id, max)| (id, build(*max))).collect()
+    }
+
+    #[test]
+    fn the_target_is_the_highest_common_version() {
+        assert_eq!(upgrade_target(1, &builds_of(&[Some(2), Some(2), Some(2)])), Some(2));
+        assert_eq!(upgrade_target(1, &builds_of(&[Some(3), Some(2), Some(4)])), Some(2));
+        assert_eq!(upgrade_target(1, &builds_of(&[Some(2), Some(1), Some(2)])), None);
+        assert_eq!(
+            upgrade_target(1, &builds_of(&[Some(2), None, Some(2)])),
+            None,
+            "a silent member may run an old build"
+        );
+        assert_eq!(upgrade_target(2, &builds_of(&[Some(2), Some(2)])), None);
+        assert_eq!(
+            upgrade_target(2, &builds_of(&[Some(1), Some(2)])),
+            None,
+            "it is never lowered"
+        );
+        assert_eq!(upgrade_target(1, &builds_of(&[])), None);
+    }
+
+    #[test]
+    fn members_that_hold_the_version_back_are_named() {
+        assert_eq!(
+            describe_blockers(2, &builds_of(&[Some(2), Some(1), None])),
+            "node 2 (its build supports 1 to 1), node 3 (it does not answer)"
+        );
+        assert_eq!(describe_blockers(2, &builds_of(&[Some(2), Some(3)])), "");
+    }
+}

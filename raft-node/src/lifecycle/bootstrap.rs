@@ -1,0 +1,205 @@
+//! The first start of a cluster. All nodes get the same flags, and exactly one of them initialises the cluster.
+//!
+//! That node is the one with the lowest listed id. It initialises only after every listed peer has reported an empty
+//! store. Its first log entry holds every node's store id, so that a disk that is wiped later is recognised. All other
+//! nodes wait to be contacted.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use futures::future::{join_all, try_join_all};
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::config::InitialMember;
+use crate::node::NodeCore;
+use crate::peers::connection::{Connection, DialError};
+use crate::peers::frame::Purpose;
+use crate::peers::handshake::{HandshakeError, PeerInfo};
+use crate::peers::pool::DIAL_TIMEOUT;
+use crate::raft::events::{IdRefused, removed_message};
+use crate::raft::types::{Member, Membership, StoredMembership};
+
+/// The delay before peers that are still starting are dialled again.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// How often an empty node dials its peers while it waits for a leader.
+const HANDSHAKE_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a node logs that it is waiting for its peers.
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Initialises the cluster if this node has the lowest id. Returns when that is done or there is nothing to do. An
+/// error means that this node must not run.
+pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[InitialMember]) -> anyhow::Result<()> {
+    if core
+        .raft
+        .is_initialized()
+        .await
+        .context("failed to ask the Raft core")?
+    {
+        return Ok(());
+    }
+    let lowest = initial
+        .iter()
+        .map(|member| member.id)
+        .min()
+        .context("the initial cluster has no member")?;
+    if core.book.id != lowest {
+        tracing::info!(
+            lowest,
+            "this store is empty: waiting for the node with the lowest id to initialise the cluster"
+        );
+        return wait_for_leader(&core, initial).await;
+    }
+    let mut said = Instant::now();
+    loop {
+        let others: Vec<_> = initial.iter().filter(|member| member.id != core.book.id).collect();
+        let greeted = join_all(others.iter().map(|member| handshake_with(&core, member))).await;
+        let mut members = BTreeMap::from([(core.book.id, core.book.store_id)]);
+        let mut missing = Vec::new();
+        for (member, greeted) in others.iter().zip(greeted) {
+            match greeted? {
+                Some(peer) if peer.empty && peer.cluster_id.is_none() => {
+                    members.insert(peer.id, peer.store_id);
+                }
+                Some(peer) => {
+                    // Either an initialised cluster does not include this node, or another cluster is being formed with
+                    // different flags. Its leader decides, so this node must not initialise.
+                    tracing::info!(
+                        peer = peer.id,
+                        "a peer belongs to a cluster already: this node waits for its leader"
+                    );
+                    return wait_for_leader(&core, initial).await;
+                }
+                None => missing.push(member.id),
+            }
+        }
+        if missing.is_empty() {
+            return initialise(&core, initial, &members).await;
+        }
+        if said.elapsed() >= LOG_INTERVAL {
+            tracing::info!(?missing, "waiting for peers before the cluster is initialised");
+            said = Instant::now();
+        }
+        tokio::select! {
+            () = core.stopping.cancelled() => return Ok(()),
+            () = tokio::time::sleep(RETRY_DELAY) => {}
+        }
+    }
+}
+
+/// Dials the peers until a leader has made this node a member. A leader never contacts a removed id, so the node can
+/// only learn of its removal from a handshake.
+async fn wait_for_leader<S: StateStore>(core: &NodeCore<S>, initial: &[InitialMember]) -> anyhow::Result<()> {
+    loop {
+        tokio::select! {
+            biased;
+            () = core.stopping.cancelled() => return Ok(()),
+            () = tokio::time::sleep(HANDSHAKE_INTERVAL) => {}
+        }
+        if core.book.has_members() {
+            return Ok(());
+        }
+        let others = initial.iter().filter(|member| member.id != core.book.id);
+        try_join_all(others.map(|member| handshake_with(core, member))).await?;
+    }
+}
+
+/// Performs a handshake with a peer. Returns `None` if the peer is not reachable yet.
+pub(crate) async fn handshake_with<S: StateStore>(
+    core: &NodeCore<S>,
+    member: &InitialMember,
+) -> Result<Option<PeerInfo>, IdRefused> {
+    match Connection::dial(
+        member.peer_addr.clone(),
+        &core.pool,
+        member.id,
+        Purpose::Bootstrap,
+        DIAL_TIMEOUT,
+    )
+    .await
+    {
+        Ok(connection) => Ok(Some(connection.greeted.clone())),
+        Err(DialError::Handshake {
+            error: HandshakeError::Refused {
+                known_store: Some(known),
+                ..
+            },
+            ..
+        }) => Err(IdRefused(wiped_message(
+            core.book.id,
+            core.book.store_id,
+            member.id,
+            known,
+        ))),
+        Err(DialError::Handshake {
+            error: HandshakeError::Refused { removed: true, .. },
+            ..
+        }) => Err(IdRefused(removed_message(core.book.id, member.id))),
+        Err(error) => {
+            tracing::debug!(peer = member.id, %error, "a peer is not reachable yet");
+            Ok(None)
+        }
+    }
+}
+
+/// Returns the error message for a node whose data directory was emptied or swapped.
+pub fn wiped_message(id: u64, own: u128, told_by: u64, known: u128) -> String {
+    format!(
+        "the data directory of node {id} is not the one that the cluster knows: it has store {own:032x}, but node \
+         {told_by} knows node {id} with store {known:032x}. The directory was emptied or swapped. A node whose disk is \
+         gone must not come back under its old id: it has forgotten votes and entries that it acknowledged. Put the old \
+         directory back, or replace the node: quorate node replace, with a new id and an empty directory"
+    )
+}
+
+async fn initialise<S: StateStore>(
+    core: &NodeCore<S>,
+    initial: &[InitialMember],
+    stores: &BTreeMap<u64, u128>,
+) -> anyhow::Result<()> {
+    let members: BTreeMap<u64, Member> = initial
+        .iter()
+        .map(|member| {
+            let store_id = stores[&member.id];
+            let InitialMember {
+                id,
+                peer_addr,
+                client_url,
+            } = member.clone();
+            (
+                id,
+                Member {
+                    peer_addr,
+                    client_url,
+                    store_id,
+                    replaces: None,
+                },
+            )
+        })
+        .collect();
+    core.raft
+        .initialize(members)
+        .await
+        .context("failed to initialise the cluster")?;
+    tracing::info!(members = ?stores.keys().collect::<Vec<_>>(), "initialised the cluster");
+    Ok(())
+}
+
+/// Returns the cluster id if `membership` is the first log entry. The id is a hash of the first members' random store
+/// ids, so every node derives the same id from that entry.
+pub fn cluster_id_of(membership: &StoredMembership) -> Option<String> {
+    let is_first = membership.log_id().is_some_and(|log_id| log_id.index == 0);
+    is_first.then(|| cluster_id_from(membership.membership()))
+}
+
+pub(crate) fn cluster_id_from(membership: &Membership) -> String {
+    let mut bytes = Vec::new();
+    for (id, member) in membership.nodes() {
+        bytes.extend(id.to_be_bytes());
+        bytes.extend(member.store_id.to_be_bytes());
+    }
+    format!("{:032x}", xxh3_128(&bytes))
+}

@@ -1,0 +1,17 @@
+//! Starting and stopping a node.
+//!
+//! [`serve`] runs the process, and [`start`] assembles the node in it. A new cluster begins empty ([`bootstrap`]), or
+//! from a backup or the data of a surviving node ([`bootstrap_from_state`], [`recovery`]).
+
+pub(crate) mod awaiting_peers;
+pub(crate) mod background;
+pub mod bootstrap;
+pub mod bootstrap_from_state;
+pub mod descriptors;
+pub mod recovery;
+pub(crate) mod refusal;
+pub mod self_replacement;
+pub mod serve;
+pub mod start;
+pub(crate) mod stores;
+pub mod supervisor;

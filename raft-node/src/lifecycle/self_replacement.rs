@@ -1,0 +1,164 @@
+//! `--replace-if-empty`: a node whose directory is empty replaces the member at its own address, under a new id. This
+//! is for pods and containers that restart with the same name and settings after losing their disk.
+//!
+//! The node only requests the change. The leader makes it as for `quorate node replace`: with a majority, and one
+//! change at a time.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use quorate_client::wire::Cluster;
+use quorate_storage::node_dir::{NodeDir, OfflineDir};
+
+use crate::cluster::join::client;
+use crate::config::{Config, Tls};
+use crate::raft::events::IdRefused;
+
+/// The difference between a node's id and its replacement's. The id keeps its last digits, and small ids stay free for
+/// added nodes.
+const ID_STEP: u64 = 100;
+/// How long to wait for the other nodes. At a cluster's first start none of them answers, and this node must start
+/// anyway.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// A marker file in the data directory: the cluster refused the node's id at its last start.
+const ID_REFUSED: &str = "ID_REFUSED";
+/// A marker file in the data directory: the node took a new id, and then found no cluster to join.
+const NO_CLUSTER: &str = "NO_CLUSTER";
+
+/// The error for a node that took a new id, while the other nodes wait for its configured id to bootstrap a new
+/// cluster. The cluster that refused that id is gone, or was a different one.
+#[derive(Debug, thiserror::Error)]
+#[error("this node has taken a new id, but all other nodes wait to begin a new cluster")]
+pub(crate) struct NoCluster;
+
+/// Chooses the node's id and returns the updated configuration. With a new id, the node joins instead of bootstrapping.
+///
+/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`mark_if_id_must_change`]
+/// marks its directory, and the next start takes a new id. A directory without that marker keeps its id, because it may
+/// belong to a member that its leader has not contacted yet.
+pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
+    check(&config)?;
+    let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
+    let others: Vec<String> = others.map(|member| member.client_url.clone()).collect();
+    let marks = [ID_REFUSED, NO_CLUSTER].map(|name| config.data_dir.join(name));
+    let [is_refused, has_no_cluster] = marks.each_ref().map(|mark| mark.exists());
+    let (mut refused, mut is_empty) = (None, true);
+    if let Some(held) = OfflineDir::hold(&config.data_dir)? {
+        let id = held.identity.node_id;
+        is_empty = (is_refused || has_no_cluster) && held.clear_if_empty()?;
+        refused = (is_empty && is_refused).then_some(id);
+    }
+    for mark in marks.iter().filter(|mark| mark.exists()) {
+        std::fs::remove_file(mark).with_context(|| format!("failed to remove {}", mark.display()))?;
+    }
+    let id = match is_empty {
+        true => {
+            let spent = member_at_own_address(&config, &others).await?.max(refused);
+            spent.map(|spent| config.id + (spent.saturating_sub(config.id) / ID_STEP + 1) * ID_STEP)
+        }
+        false => successor_in_directory(&config),
+    };
+    if let Some(id) = id {
+        tracing::warn!(
+            configured = config.id,
+            id,
+            "this node has a new id, because its data directory was found empty"
+        );
+        config.id = id;
+        config.join = others;
+        config.initial_cluster.clear();
+    }
+    Ok(config)
+}
+
+/// If the node stopped because it needs another id, writes a marker file and adds advice to the error.
+pub(crate) fn mark_if_id_must_change(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
+    let (mark, next_id) = match (error.is::<IdRefused>(), error.is::<NoCluster>()) {
+        (true, _) => (ID_REFUSED, "a new id"),
+        (_, true) => (NO_CLUSTER, "its configured id"),
+        _ => return error,
+    };
+    match std::fs::write(data_dir.join(mark), error.to_string()) {
+        Ok(()) => error.context(format!(
+            "start this node again: if its directory holds no data, it then takes {next_id}"
+        )),
+        Err(cause) => error.context(format!("failed to record that this node needs {next_id}: {cause}")),
+    }
+}
+
+/// Checks that `--replace-if-empty` is compatible with the other settings.
+pub fn check(config: &Config) -> anyhow::Result<()> {
+    if config.initial_cluster.len() < 3 || !config.join.is_empty() {
+        bail!("replace-if-empty: it needs an --initial-cluster of at least three nodes, and no --join");
+    }
+    if config.tls.peer.is_some() {
+        bail!(
+            "replace-if-empty: it cannot be used with --peer-tls-cert, because a new node id needs a new certificate"
+        );
+    }
+    Ok(())
+}
+
+/// Returns the id that an earlier start took in place of the configured one, if the data directory has such an id.
+pub fn successor_in_directory(config: &Config) -> Option<u64> {
+    NodeDir::node_id_in(&config.data_dir).filter(|id| *id > config.id && (id - config.id).is_multiple_of(ID_STEP))
+}
+
+/// Returns the greatest member id at this node's peer address, or `None` if there is none or no cluster answers.
+async fn member_at_own_address(config: &Config, urls: &[String]) -> anyhow::Result<Option<u64>> {
+    let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
+    let answers = fetch_cluster_views(urls, token, &config.tls).await?;
+    let members = answers.into_iter().flat_map(|cluster| cluster.nodes);
+    let at_own_address = members.filter(|member| member.peer_addr == config.advertise_peer_addr);
+    Ok(at_own_address.map(|member| member.id).max())
+}
+
+/// Asks each node for its view of the cluster. Nodes that fail or do not answer in time are left out.
+pub(crate) async fn fetch_cluster_views(
+    urls: &[String],
+    token: Option<String>,
+    tls: &Tls,
+) -> anyhow::Result<Vec<Cluster>> {
+    let ask = |url| {
+        let client = client(std::slice::from_ref(url), token.clone(), tls);
+        async move { anyhow::Ok(tokio::time::timeout(REQUEST_TIMEOUT, client?.cluster()).await) }
+    };
+    let answers = futures::future::try_join_all(urls.iter().map(ask)).await;
+    Ok(answers
+        .context("replace-if-empty")?
+        .into_iter()
+        .flatten()
+        .flatten()
+        .collect())
+}
+
+/// Returns the other members at this peer address: the voter, and an unreachable learner from an earlier attempt to
+/// replace it.
+pub(crate) fn predecessors(cluster: &Cluster, id: u64, peer_addr: &str) -> (Option<u64>, Option<u64>) {
+    let others = || {
+        cluster
+            .nodes
+            .iter()
+            .filter(|node| node.id != id && node.peer_addr == peer_addr)
+    };
+    let voter = others().find(|node| node.role == "voter");
+    let learner = others().find(|node| node.role == "learner" && node.state == "unreachable");
+    (voter.map(|node| node.id), learner.map(|node| node.id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_refused_id_marks_the_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        let marks = |error: anyhow::Error| {
+            drop(mark_if_id_must_change(dir.path(), error));
+            dir.path().join(ID_REFUSED).exists()
+        };
+        assert!(!marks(anyhow::anyhow!("a file was removed from the directory")));
+        assert!(marks(IdRefused("any words".to_owned()).into()));
+    }
+}

@@ -1,0 +1,562 @@
+//! Startup and shutdown of a node's process.
+
+use std::os::fd::AsFd;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, bail};
+use openraft::async_runtime::WatchReceiver;
+use prometheus::Registry;
+use quorate_api::tls::{ServerTls, TlsMetrics};
+use quorate_api::{ApiConfig, Limits, SharedReplica};
+use quorate_state_machine::{RunId, WaiterNode};
+use quorate_storage::files::FileDir;
+use quorate_storage::log::{DiskLog, LogOptions};
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::{RocksState, StateOptions, StateStore};
+use quorate_storage::{FatalHook, block_in_place};
+use socket2::SockRef;
+use tokio::net::TcpListener;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use crate::audit::{Audit, Output, Stalled};
+use crate::backup::newest::{BackupGauges, newest_backups};
+use crate::clock::wall_ms;
+use crate::cluster::join::JoinMode;
+use crate::config::Config;
+use crate::files::Files;
+use crate::lifecycle::awaiting_peers::AwaitingPeers;
+use crate::lifecycle::bootstrap_from_state::{SeedNode, bootstrap_with_progress};
+use crate::lifecycle::descriptors;
+use crate::lifecycle::self_replacement;
+use crate::lifecycle::start::{Parts, start_in};
+use crate::lifecycle::stores::open_stores;
+use crate::lifecycle::supervisor::Supervisor;
+use crate::metrics::Metrics;
+use crate::metrics::peers::PeerGauges;
+use crate::metrics::settings;
+use crate::node::NodeCore;
+use crate::peers::notes;
+use crate::peers::tls::Tls;
+use crate::peers::transport::{BoxListener, SharedTransport, Tcp};
+use crate::tasks::print_last_line;
+
+/// Extra time beyond the API's grace period for requests in progress, so that the API itself cancels them and then
+/// records them in the audit.
+const DRAIN_MARGIN: Duration = Duration::from_secs(2);
+/// The time after which an unfinished sync means that the disk hangs permanently. No working disk takes this long.
+const DISK_HANG_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that the process has to exit after a fatal error, before it kills itself.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often sizes on disk and in memory are measured.
+const METRICS_INTERVAL: Duration = Duration::from_secs(1);
+/// The maximum number of connections that wait to be accepted, capped by the kernel's `somaxconn`. Beyond it, a client
+/// waits a second and retries.
+const BACKLOG: i32 = 4096;
+
+type Core = NodeCore<RocksState>;
+
+/// Runs a node until it gets a signal (`Ok`) or a fatal error (`Err`). `lines_dropped` returns how many log lines have
+/// been dropped since the process started.
+pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync + 'static) -> anyhow::Result<()> {
+    run_as(JoinMode::Added, config, lines_dropped).await
+}
+
+/// Like [`run`], but a node whose directory is empty replaces the member at its own address (see [`self_replacement`]).
+pub async fn run_replacing_if_empty(
+    config: Config,
+    lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
+) -> anyhow::Result<()> {
+    let config = self_replacement::choose_id(config).await?;
+    let data_dir = config.data_dir.clone();
+    let ended = run_as(JoinMode::AtOwnAddress, config, lines_dropped).await;
+    ended.map_err(|error| self_replacement::mark_if_id_must_change(&data_dir, error))
+}
+
+async fn run_as(
+    joining: JoinMode,
+    config: Config,
+    lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
+) -> anyhow::Result<()> {
+    let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
+    let on_fatal: FatalHook = Arc::new(move |reason: String| {
+        kill_after_timeout(reason.clone());
+        // The first reason stops the process, so later ones may find no receiver.
+        let _ = fatal_tx.send(reason);
+    });
+
+    let audit = config.audit.as_ref().map(Output::open).transpose()?;
+    // Bind the addresses before touching the data directory, because a port in use is the most common mistake.
+    let client_listener = listen(config.client_addr, "client").await?;
+    let peer_listener = listen(config.peer_addr, "peer").await?;
+
+    let registry = Registry::new();
+    let (client_tls, transport) = open_tls(&config, &registry)?;
+
+    let mut limits = Limits {
+        user_requests_per_s: config.user_rate_limit,
+        user_requests_burst: config.user_rate_burst,
+        file_bytes_max: config.file_bytes_max,
+        file_quota_bytes: config.file_quota,
+        ..Limits::default()
+    };
+    // This must precede opening the stores, which size their use of file descriptors by the limit.
+    descriptors::fit_limits(&mut limits);
+
+    let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
+    if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context("failed to read the file REFUSED")? {
+        bail!(refusal);
+    }
+    let metrics = Metrics::new(&registry).context("failed to set up metrics")?;
+    settings::register(&config, &registry).context("failed to set up the metrics of settings")?;
+    let state = StateOptions {
+        block_cache_bytes: usize::try_from(config.block_cache_bytes).context("block-cache-bytes")?,
+        ..StateOptions::default()
+    };
+    let fsync = metrics.fsync.clone();
+    let log = LogOptions {
+        on_sync: Some(Arc::new(move |took, entries| fsync.observe(took, entries))),
+        ..LogOptions::default()
+    };
+    let (state, log) = open_stores(&node_dir, state, log, config.cluster_version_max, on_fatal.clone())?;
+
+    let file_dir = FileDir::open(&node_dir.files_dir()).context("failed to clean up unfinished uploads")?;
+
+    let identity = node_dir.identity();
+    let store_cluster_id = node_dir.clone();
+    let mut peer_listener: BoxListener = Box::new(peer_listener);
+    let mut parts = Parts {
+        store_id: u128::from_str_radix(&identity.store_id, 16)
+            .context("the data directory's store id is not a number")?,
+        run: RunId(uuid::Uuid::new_v4().as_u128()),
+        wall: Arc::new(wall_ms),
+        transport,
+        cluster_id: identity.cluster_id,
+        on_cluster_id: Arc::new(move |id| Ok(block_in_place(|| store_cluster_id.set_cluster_id(id))?)),
+        log: log.clone(),
+        state: state.clone(),
+        snapshot_dir: node_dir.tmp_dir().join("snapshot"),
+        free_bytes: {
+            let node_dir = node_dir.clone();
+            Arc::new(move || block_in_place(|| node_dir.free_bytes()))
+        },
+        oldest_unsynced: {
+            let log = log.clone();
+            Arc::new(move || log.oldest_unsynced())
+        },
+        metrics: metrics.clone(),
+        on_fatal,
+    };
+    let supervisor = Supervisor::from_environment().map(Arc::new);
+    let mut termination = Termination::listen()?;
+    if let Some(from) = node_dir.seed() {
+        let founder = SeedNode {
+            store_id: parts.store_id,
+            run: parts.run.0,
+            from,
+            transport: parts.transport.clone(),
+            metrics: metrics.peers.clone(),
+            supervisor: supervisor.clone(),
+        };
+        // The node may wait for the other nodes for days, so it serves HTTP and handles signals meanwhile.
+        let (waits_for, missing) = watch::channel(Vec::new());
+        let home = WaiterNode {
+            node: config.id,
+            run: parts.run,
+        };
+        let _http = serve_during_bootstrap(&config, &client_listener, &limits, AwaitingPeers::new(home, missing))?;
+        let cluster_id = tokio::select! {
+            founded = bootstrap_with_progress(waits_for, &config, founder, &mut peer_listener, &state, &log) => founded?,
+            signal = termination.next() => {
+                tracing::info!(signal, "stopping before the cluster was bootstrapped");
+                log.close();
+                return Ok(());
+            }
+        };
+        node_dir.leave_seed(&cluster_id)?;
+        parts.cluster_id = Some(cluster_id);
+    }
+    let parts_fatal = parts.on_fatal.clone();
+    let stop_peers = CancellationToken::new();
+    let core = start_in(
+        Some(node_dir.clone()),
+        joining,
+        &config,
+        peer_listener,
+        parts,
+        stop_peers.clone(),
+    )
+    .await?;
+    Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
+    let _hang_watch = DiskWatchdog::start(log.clone(), parts_fatal)?;
+    let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
+    let gauges = Gauges {
+        core: core.clone(),
+        log: log.clone(),
+        node_dir: node_dir.clone(),
+        lines_dropped: Box::new(lines_dropped),
+        audit: audit.as_ref().map(Output::stalled),
+        backups: BackupGauges::new(&registry)?,
+        peers: PeerGauges::new(&registry).context("failed to set up the metrics of peers")?,
+    };
+    let audit = Audit::start(core.clone(), audit);
+    tokio::spawn(gauges.update_periodically(metrics));
+    let stop_http = CancellationToken::new();
+    let api = ApiConfig {
+        registry,
+        limits,
+        accounts: config.accounts.clone(),
+    };
+    let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
+    let mut http = spawn_http(client_listener, client_tls, core.clone(), api, &stop_http);
+    tracing::info!(
+        node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,
+        data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"), "node started"
+    );
+    if let Some(supervisor) = &supervisor {
+        tokio::spawn(supervisor.clone().keep_informed(core.clone()));
+    }
+
+    tokio::select! {
+        reason = fatal_rx.recv() => {
+            // Exit without waiting for anything: a write that is not durable yet was never acknowledged. (RocksDB
+            // flushes the state when it is closed, and `kill_after_timeout` limits the time for that.)
+            let reason = reason.unwrap_or_else(|| "the node stopped for no stated reason".to_owned());
+            return Err(core.fatal_error(reason));
+        }
+        ended = &mut http => {
+            ended.context("the HTTP server panicked")?.context("the HTTP server failed")?;
+            bail!("the HTTP server stopped unexpectedly");
+        }
+        signal = termination.next() => tracing::info!(signal, "shutting down"),
+    }
+
+    if let Some(supervisor) = &supervisor {
+        supervisor.say_stopping();
+    }
+    // A second signal aborts the graceful shutdown.
+    let shut_down = async {
+        audit.finish().await;
+        shut_down(&core, &stop_http, &stop_peers, http, drain_timeout).await;
+        notes::store(&core, node_dir.clone()).await;
+    };
+    tokio::select! {
+        () = shut_down => {}
+        Some(reason) = fatal_rx.recv() => bail!(reason),
+        _ = termination.next() => {
+            kill_after_timeout("ended by a second signal".to_owned());
+            bail!("ended by a second signal");
+        }
+    }
+    log.close();
+    if let Ok(reason) = fatal_rx.try_recv() {
+        bail!(reason);
+    }
+    state.sync().context("failed to flush the state")?;
+    tracing::info!("node stopped");
+    Ok(())
+}
+
+fn spawn_http(
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    replica: SharedReplica,
+    api: ApiConfig,
+    stop: &CancellationToken,
+) -> JoinHandle<std::io::Result<()>> {
+    let stopped = stop.clone().cancelled_owned();
+    match tls {
+        Some(tls) => tokio::spawn(quorate_api::serve_tls(listener, tls, replica, api, stopped)),
+        None => tokio::spawn(quorate_api::serve(listener, replica, api, stopped)),
+    }
+}
+
+/// Serves HTTP on a copy of the listener, with separate metrics, until the returned guard is dropped.
+fn serve_during_bootstrap(
+    config: &Config,
+    listener: &TcpListener,
+    limits: &Limits,
+    replica: AwaitingPeers,
+) -> anyhow::Result<DropGuard> {
+    let copy = listener.as_fd().try_clone_to_owned();
+    let copy = copy.and_then(|socket| TcpListener::from_std(socket.into()));
+    let copy = copy.context("failed to serve the client address")?;
+    let registry = Registry::new();
+    let (tls, _) = open_tls(config, &registry)?;
+    let api = ApiConfig {
+        registry,
+        limits: limits.clone(),
+        accounts: config.accounts.clone(),
+    };
+    let stop = CancellationToken::new();
+    spawn_http(copy, tls, Arc::new(replica), api, &stop);
+    Ok(stop.drop_guard())
+}
+
+/// Kills the process if it is still running after `EXIT_TIMEOUT`, for example because a thread hangs in the kernel on a
+/// dead disk. The normal exit through `main` waits for all threads, because RocksDB's must not run while statics are
+/// destroyed.
+fn kill_after_timeout(reason: String) {
+    let watchdog = std::thread::Builder::new().name("last-resort".to_owned());
+    let spawned = watchdog.spawn(move || {
+        std::thread::sleep(EXIT_TIMEOUT);
+        print_last_line(format!("quorate: {reason}; a thread hangs, so the process is killed"));
+        // Unlike `abort` or `exit`, SIGKILL runs no more code of this process.
+        let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGKILL);
+    });
+    if let Err(error) = spawned {
+        tracing::warn!(%error, "failed to start the watchdog that kills a hanging process");
+    }
+}
+
+/// A watchdog that stops the node if a log write hangs. It has its own thread, because a hanging disk can block all
+/// threads of the runtime, including the task that hands over leadership (see `disk`).
+struct DiskWatchdog {
+    /// Dropping this sender stops the thread.
+    stop: Option<std::sync::mpsc::Sender<()>>,
+    thread: Option<std::thread::JoinHandle<()>>,
+}
+
+impl DiskWatchdog {
+    fn start(log: DiskLog, on_fatal: FatalHook) -> anyhow::Result<Self> {
+        let (stop, stopped) = std::sync::mpsc::channel::<()>();
+        let watch = move || {
+            while let Err(std::sync::mpsc::RecvTimeoutError::Timeout) = stopped.recv_timeout(METRICS_INTERVAL) {
+                if log.oldest_unsynced().is_some_and(|age| age >= DISK_HANG_TIMEOUT) {
+                    let seconds = DISK_HANG_TIMEOUT.as_secs();
+                    on_fatal(format!(
+                        "the disk hangs: a write of the log has not completed within {seconds} s"
+                    ));
+                    return;
+                }
+            }
+        };
+        let thread = std::thread::Builder::new().name("hang-watch".to_owned()).spawn(watch);
+        Ok(Self {
+            stop: Some(stop),
+            thread: Some(thread.context("failed to start a thread")?),
+        })
+    }
+}
+
+impl Drop for DiskWatchdog {
+    fn drop(&mut self) {
+        // Stop the thread, because it owns a handle of the log, which must be closed before the process exits.
+        drop(self.stop.take());
+        if let Some(thread) = self.thread.take()
+            && thread.join().is_err()
+        {
+            tracing::error!("the disk watchdog has panicked");
+        }
+    }
+}
+
+/// Sets up TLS for clients, if it is configured, and the transport for peers.
+fn open_tls(config: &Config, registry: &Registry) -> anyhow::Result<(Option<ServerTls>, SharedTransport)> {
+    let (tls, metrics) = (&config.tls, TlsMetrics::new(registry));
+    let client = match &tls.client {
+        Some(files) => {
+            let opened = ServerTls::open_for_url(&config.advertise_client_url, files, tls.optional, metrics.clone());
+            Some(opened.map_err(|why| anyhow!("tls-cert: {why}"))?)
+        }
+        None => None,
+    };
+    let transport: SharedTransport = match &tls.peer {
+        Some(files) => Arc::new(Tls::open(files, config.id, tls.optional, metrics)?),
+        None => Arc::new(Tcp),
+    };
+    Ok((client, transport))
+}
+
+async fn listen(addr: std::net::SocketAddr, what: &str) -> anyhow::Result<TcpListener> {
+    let bound = TcpListener::bind(addr).await;
+    bound
+        .and_then(|listener| SockRef::from(&listener).listen(BACKLOG).map(|()| listener))
+        .with_context(|| format!("failed to listen on the {what} address {addr}"))
+}
+
+async fn shut_down(
+    core: &Arc<Core>,
+    stop_http: &CancellationToken,
+    stop_peers: &CancellationToken,
+    http: JoinHandle<std::io::Result<()>>,
+    drain_timeout: Duration,
+) {
+    core.hand_over().await;
+    core.stopping.cancel();
+    stop_http.cancel();
+    if tokio::time::timeout(drain_timeout, http).await.is_err() {
+        tracing::warn!("requests were still in progress at the end of the shutdown grace period");
+    }
+    if let Err(error) = core.raft.shutdown().await {
+        tracing::warn!(%error, "the Raft core did not stop cleanly");
+    }
+    stop_peers.cancel();
+}
+
+/// Listens for SIGTERM and SIGINT from its creation on. A signal is kept even if no task is waiting when it arrives.
+struct Termination {
+    term: Signal,
+    int: Signal,
+}
+
+impl Termination {
+    fn listen() -> anyhow::Result<Self> {
+        Ok(Self {
+            term: signal(SignalKind::terminate()).context("failed to listen for signals")?,
+            int: signal(SignalKind::interrupt()).context("failed to listen for signals")?,
+        })
+    }
+
+    async fn next(&mut self) -> &'static str {
+        tokio::select! {
+            _ = self.term.recv() => "SIGTERM",
+            _ = self.int.recv() => "SIGINT",
+        }
+    }
+}
+
+/// The sources that are polled periodically to update the metrics.
+struct Gauges {
+    core: Arc<Core>,
+    log: DiskLog,
+    node_dir: Arc<NodeDir>,
+    lines_dropped: Box<dyn Fn() -> u64 + Send + Sync>,
+    audit: Option<Stalled>,
+    backups: BackupGauges,
+    peers: PeerGauges,
+}
+
+impl Gauges {
+    async fn update_periodically(mut self, metrics: Metrics) {
+        let core = self.core.clone();
+        let mut leadership = core.raft.server_metrics();
+        let mut last_leader = None;
+        let mut ticks = tokio::time::interval(METRICS_INTERVAL);
+        loop {
+            let leader = leadership.borrow_and_update().current_leader;
+            if leader.is_some() && leader != last_leader {
+                if last_leader.is_some() {
+                    metrics.leader_changes.inc();
+                }
+                last_leader = leader;
+                tracing::info!(leader, "leader is known");
+            }
+            let live = core.live_leader();
+            metrics.has_leader.set(i64::from(live.is_some()));
+            metrics.is_leader.set(i64::from(live == Some(core.book.id)));
+            tokio::select! {
+                changed = leadership.changed() => if changed.is_err() { return },
+                _ = ticks.tick() => block_in_place(|| self.read(&metrics)),
+            }
+        }
+    }
+
+    fn read(&mut self, metrics: &Metrics) {
+        let Self {
+            core,
+            log,
+            node_dir,
+            lines_dropped,
+            audit,
+            backups,
+            peers,
+        } = self;
+        peers.update(core);
+        let gauge = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
+        {
+            let raft = core.raft.metrics();
+            let raft = raft.borrow_watched();
+            metrics.term.set(gauge(raft.current_term));
+            metrics.last_log_index.set(gauge(raft.last_log_index.unwrap_or(0)));
+            metrics
+                .committed_index
+                .set(gauge(raft.local_committed.map_or(0, |id| id.index)));
+        }
+        metrics.applied_index.set(gauge(core.applied.borrow().index()));
+        let log = log.stats();
+        metrics
+            .disk_bytes
+            .with_label_values(&["log"])
+            .set(gauge(log.disk_bytes));
+        metrics.log_retained_bytes.set(gauge(log.retained_bytes));
+        let snapshots = node_dir.unshared_tmp_bytes();
+        metrics
+            .disk_bytes
+            .with_label_values(&["snapshot"])
+            .set(gauge(snapshots));
+        metrics.disk_low.set(i64::from(core.disk.is_low()));
+        let stalled_s = audit.as_ref().map_or(0, Stalled::seconds);
+        metrics.audit_stalled_seconds.set(gauge(stalled_s));
+        // An error can be ignored here: an unreadable state stops the node at its next request.
+        if let Ok(newest) = core.state.read(newest_backups) {
+            backups.set(newest);
+        }
+        let transfers = &core.pool.transfers;
+        metrics
+            .snapshot_sent_bytes
+            .set(gauge(transfers.sent_bytes.load(Ordering::Relaxed)));
+        metrics
+            .snapshot_received_bytes
+            .set(gauge(transfers.received_bytes.load(Ordering::Relaxed)));
+        let state = core.state.stats();
+        metrics
+            .disk_bytes
+            .with_label_values(&["state"])
+            .set(gauge(state.disk_bytes));
+        for (of, bytes) in [
+            ("recent_entries", log.cache_bytes),
+            ("memtables", state.memtable_bytes),
+            ("blocks", state.block_cache_bytes),
+        ] {
+            metrics.kept_bytes.with_label_values(&[of]).set(gauge(bytes));
+        }
+        if let Ok(free) = node_dir.free_bytes() {
+            metrics.disk_free_bytes.set(gauge(free));
+        }
+        if let Some(bytes) = resident_bytes(Path::new("/proc/self/status")) {
+            metrics.memory_bytes.set(gauge(bytes));
+        }
+        let dropped = &metrics.stderr_lines_dropped;
+        let lately = lines_dropped().saturating_sub(dropped.get());
+        if lately > 0 {
+            dropped.inc_by(lately);
+            // If this warning is dropped too, it is counted and repeated. So the log's reader learns of every gap.
+            tracing::warn!(
+                lately,
+                total = dropped.get(),
+                "log lines were dropped: the log's reader was too slow"
+            );
+        }
+    }
+}
+
+/// Returns the process's resident memory. It does not use `statm`, which counts pages, because the page size varies.
+fn resident_bytes(status: &Path) -> Option<u64> {
+    let text = std::fs::read_to_string(status).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    let kib: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;
+    Some(kib * 1024)
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    /// With the default backlog of 128, the kernel would ignore the later connections.
+    #[tokio::test]
+    async fn a_burst_of_connections_waits_to_be_accepted() {
+        let cap = std::fs::read_to_string("/proc/sys/net/core/somaxconn").unwrap();
+        let listener = listen(([127, 0, 0, 1], 0).into(), "client").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let connect = |_| std::net::TcpStream::connect_timeout(&address, Duration::from_secs(10));
+        let count = cap.trim().parse::<usize>().unwrap().min(300);
+        let connected: std::io::Result<Vec<_>> = (0..count).map(connect).collect();
+        assert_eq!(connected.unwrap().len(), count);
+    }
+}

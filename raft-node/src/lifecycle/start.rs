@@ -1,0 +1,285 @@
+//! Assembles a node from its parts and starts it: on RocksDB in a real process, and in memory in tests and in the
+//! simulation.
+
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock, Weak};
+
+use anyhow::Context;
+use prometheus::IntCounter;
+use quorate_state_machine::RunId;
+use quorate_storage::FatalHook;
+use quorate_storage::log::LogStore;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::StateStore;
+use tokio_util::sync::CancellationToken;
+
+use crate::backup::checkpoints::Backups;
+use crate::clock::{Clock, WallClock};
+use crate::cluster::failover::Failover;
+use crate::cluster::join::{JoinMode, join_as};
+use crate::cluster::leadership::LeaderContact;
+use crate::cluster::reconfiguration::Changes;
+use crate::cluster::reports::Reports;
+use crate::cluster::round_trips::RoundTrips;
+use crate::cluster::time::ClusterTime;
+use crate::cluster::versions::Supported;
+use crate::config::{Config, InitialMember};
+use crate::disk::{DiskGuard, FreeBytes, OldestUnsynced};
+use crate::lifecycle::background::BackgroundTasks;
+use crate::lifecycle::bootstrap::{bootstrap, wiped_message};
+use crate::lifecycle::self_replacement::mark_if_id_must_change;
+use crate::metrics::Metrics;
+use crate::node::{NodeCore, Raft};
+use crate::peers::gossip::Gossip;
+use crate::peers::network::Network;
+use crate::peers::notes;
+use crate::peers::pool::Hooks;
+use crate::peers::transport::{BoxListener, SharedTransport};
+use crate::peers::{MemberList, Pool, server};
+use crate::raft::compaction::CompactionTrigger;
+use crate::raft::config::raft_config;
+use crate::raft::events::{IdRefused, removed_message};
+use crate::raft::log_store::{RaftLog, sync_upto};
+use crate::raft::proposer::Proposer;
+use crate::raft::read_index::{ROUND_ROUND_TRIPS, ROUND_TIMEOUT, ReadIndex, Round};
+use crate::raft::snapshots::Snapshots;
+use crate::raft::state_machine::Machine;
+use crate::raft::watchers::Watchers;
+use crate::tasks::spawn_critical;
+
+pub type OnClusterId = Arc<dyn Fn(&str) -> anyhow::Result<()> + Send + Sync>;
+
+pub struct Parts<L, S> {
+    pub store_id: u128,
+    /// The unique id of this run of the process.
+    pub run: RunId,
+    pub wall: WallClock,
+    pub transport: SharedTransport,
+    /// `None` until this node has been part of a cluster.
+    pub cluster_id: Option<String>,
+    /// Stores the cluster's id, once, when it becomes known.
+    pub on_cluster_id: OnClusterId,
+    pub log: L,
+    pub state: S,
+    /// The directory for outgoing and incoming snapshots. It must be on the state's file system, and is emptied at
+    /// startup.
+    pub snapshot_dir: PathBuf,
+    pub free_bytes: FreeBytes,
+    pub oldest_unsynced: OldestUnsynced,
+    pub metrics: Metrics,
+    /// Called with the reason when the node cannot continue.
+    pub on_fatal: FatalHook,
+}
+
+/// Starts the Raft core, the proposer, the read index task and the peer server, then bootstraps or joins a cluster if
+/// necessary. Cancelling `stop_peers` stops the peer server.
+pub async fn start<L: LogStore, S: StateStore>(
+    config: &Config,
+    peer_listener: BoxListener,
+    parts: Parts<L, S>,
+    stop_peers: CancellationToken,
+) -> anyhow::Result<Arc<NodeCore<S>>> {
+    start_in(None, JoinMode::Added, config, peer_listener, parts, stop_peers).await
+}
+
+/// Like [`start`]. If `dir` is given, the node also stores its notes on peers there, and its refusal if it is refused.
+pub(crate) async fn start_in<L: LogStore, S: StateStore>(
+    dir: Option<Arc<NodeDir>>,
+    joining: JoinMode,
+    config: &Config,
+    peer_listener: BoxListener,
+    parts: Parts<L, S>,
+    stop_peers: CancellationToken,
+) -> anyhow::Result<Arc<NodeCore<S>>> {
+    let Parts {
+        store_id,
+        run,
+        wall,
+        transport,
+        cluster_id,
+        on_cluster_id,
+        log,
+        state,
+        snapshot_dir,
+        free_bytes,
+        oldest_unsynced,
+        metrics,
+        on_fatal,
+    } = parts;
+    let versions = Supported::up_to(config.cluster_version_max);
+    let own = InitialMember {
+        id: config.id,
+        peer_addr: config.advertise_peer_addr.clone(),
+        client_url: config.advertise_client_url.clone(),
+    };
+    let book = Arc::new(MemberList::new(
+        config.id,
+        store_id,
+        &config.initial_cluster,
+        cluster_id,
+    ));
+    let pool = Pool::new(book.clone(), transport, metrics.peers.clone());
+    let watchers = Arc::new(Watchers::default());
+    let snapshots = Snapshots::open(state.clone(), &snapshot_dir).context("failed to clean up old snapshots")?;
+    let machine = Machine::open(
+        state.clone(),
+        snapshots.clone(),
+        log.flushed(),
+        watchers.clone(),
+        metrics.apply.clone(),
+        versions,
+        on_fatal.clone(),
+    )
+    .context("failed to open the state")?
+    .with_leader_changes(book.confirmations.leader_changes.clone());
+    let applied = machine.applied_now();
+    let next_expiry = machine.next_expiry();
+    let (removed, hashes) = (machine.removed(), machine.hashes());
+    let tail = log.state().last;
+    let (own_log, own_applied) = (log.clone(), applied.clone());
+    book.confirmations
+        .set_own_state_reader(move || (own_log.state(), own_applied.borrow().log_id));
+    let raft = Raft::new(
+        config.id,
+        raft_config(config)?,
+        Network::new(pool.clone()),
+        RaftLog::new(log.clone(), sync_upto(state.clone())),
+        machine,
+    )
+    .await
+    .context("failed to start the Raft core")?;
+    hashes.open();
+    let time = Arc::new(ClusterTime::new(wall));
+    let wall: WallClock = {
+        let time = time.clone();
+        Arc::new(move || time.now_ms())
+    };
+    let clock = Clock::new(wall.clone());
+    let proposer = Proposer::start(
+        raft.clone(),
+        applied.clone(),
+        clock.clone(),
+        metrics.proposals.clone(),
+        on_fatal.clone(),
+    );
+    let core = Arc::new_cyclic(|core: &Weak<NodeCore<S>>| {
+        let reads = ReadIndex::start(round(core.clone(), metrics.read_index_rounds), on_fatal.clone());
+        NodeCore {
+            book,
+            server: raft.server_metrics(),
+            data: raft.data_metrics(),
+            raft,
+            state,
+            pool,
+            applied,
+            tail,
+            next_expiry,
+            watchers,
+            clock,
+            run,
+            proposer,
+            reads,
+            contact: LeaderContact::new(config.election_timeout_max_ms),
+            round_trips: RoundTrips::new(config),
+            failover: Failover::new(metrics.elections.clone()),
+            changes: Changes::default(),
+            hashes,
+            whispers: Gossip::default(),
+            backups: Backups::default(),
+            files: OnceLock::new(),
+            wall,
+            time,
+            reports: Reports::default(),
+            search: std::sync::OnceLock::new(),
+            verifying: tokio::sync::Mutex::default(),
+            disk: DiskGuard::default(),
+            compaction: CompactionTrigger::default(),
+            versions,
+            incoming_dir: snapshot_dir,
+            tls: config.tls.clone(),
+            stopping: CancellationToken::new(),
+            is_id_refused: false.into(),
+            on_fatal: on_fatal.clone(),
+        }
+    });
+
+    core.pool.set_hooks(hooks(&core));
+
+    // Load the membership from the log before any peer is accepted.
+    let membership = core
+        .raft
+        .with_raft_state(|state| state.membership_state.effective().clone())
+        .await;
+    let membership = membership.context("failed to ask the Raft core")?;
+    core.book.set_members(membership.membership());
+    if let Some(dir) = &dir {
+        notes::restore(&core, dir);
+    }
+    let duties = BackgroundTasks {
+        dir,
+        own: own.clone(),
+        log,
+        snapshots,
+        removed,
+        free_bytes,
+        oldest_unsynced,
+        on_cluster_id: on_cluster_id.clone(),
+        verify_metrics: metrics.verify,
+    };
+    duties.spawn(config, &core);
+    let (id, told) = (config.id, core.clone());
+    let peers = server::serve(peer_listener, core.clone(), stop_peers, move |wiped| {
+        told.exit_for_refused_id(wiped_message(id, store_id, wiped.told_by, wiped.known));
+    });
+    spawn_critical("the peer server", on_fatal.clone(), peers);
+    let (starting, initial, endpoints) = (core.clone(), config.initial_cluster.clone(), config.join.clone());
+    let tls = config.tls.clone();
+    let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
+    let (ending, data_dir) = (core.clone(), config.data_dir.clone());
+    tokio::spawn(async move {
+        let started = match endpoints.is_empty() {
+            true => bootstrap(starting, &initial).await,
+            false => join_as(joining, starting, own, &endpoints, token, &tls, on_cluster_id).await,
+        };
+        // Ignore the error if this node is refused: the refusal has stopped the Raft core, and reports the real reason.
+        if let (Err(error), Ok(())) = (started, ending.book.confirmations.check()) {
+            match error.downcast() {
+                Ok(IdRefused(reason)) => ending.exit_for_refused_id(reason),
+                Err(error) => on_fatal(format!("{:#}", mark_if_id_must_change(&data_dir, error))),
+            }
+        }
+    });
+    Ok(core)
+}
+
+/// Builds the function that runs one ReadIndex round, which confirms that the leader still leads.
+fn round<S: StateStore>(core: Weak<NodeCore<S>>, rounds: IntCounter) -> Round {
+    Arc::new(move || {
+        let core = core.clone();
+        rounds.inc();
+        Box::pin(async move {
+            let core = core.upgrade().ok_or_else(|| "this node is shutting down".to_owned())?;
+            let within = ROUND_TIMEOUT.max(core.round_trips.expected() * ROUND_ROUND_TRIPS);
+            core.read_index_round(within).await
+        })
+    })
+}
+
+/// Builds the callbacks from the connection pool to the node.
+fn hooks<S: StateStore>(core: &Arc<NodeCore<S>>) -> Hooks {
+    let (asked, campaigning) = (Arc::downgrade(core), Arc::downgrade(core));
+    let removed = Arc::downgrade(core);
+    Hooks {
+        leads_with_majority: Box::new(move || asked.upgrade().is_some_and(|core| core.holds_lease())),
+        removed: Box::new(move |told_by| {
+            if let Some(core) = removed.upgrade() {
+                core.exit_for_refused_id(removed_message(core.book.id, told_by));
+            }
+        }),
+        is_failover: Box::new(move |term| {
+            campaigning
+                .upgrade()
+                .is_some_and(|core| core.failover.is_failover(term))
+        }),
+    }
+}

@@ -1,0 +1,98 @@
+//! Metrics that show how a node is set up, so that `quorate doctor` and alerts can compare the nodes.
+
+use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
+use quorate_api::Limits;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::config::Config;
+use crate::lifecycle::descriptors;
+use crate::metrics::root_token;
+
+pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Result<()> {
+    let opts = Opts::new(
+        "quorate_setting_info",
+        "Always 1. The labels are a setting that must be the same on all nodes, and its value. A list is shown as a digest.",
+    );
+    let settings = IntGaugeVec::new(opts, &["name", "value"])?;
+    for (name, value) in shared_settings(config) {
+        settings.with_label_values(&[name, &value]).set(1);
+    }
+    registry.register(Box::new(settings))?;
+    root_token::register(registry)?;
+
+    for (name, help, value) in [
+        (
+            "process_max_fds",
+            "The limit of open files.",
+            descriptors::limit().unwrap_or(u64::MAX),
+        ),
+        (
+            "quorate_fds_wanted",
+            "The open file limit that the node needs. With a lower limit it admits fewer connections.",
+            descriptors::required_limit(&Limits::default()),
+        ),
+    ] {
+        let gauge = IntGauge::new(name, help)?;
+        gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
+        registry.register(Box::new(gauge))?;
+    }
+    Ok(())
+}
+
+/// Returns the settings that must be equal on all nodes. Otherwise clients would see different behaviour depending on
+/// which node they ask, or which node leads.
+fn shared_settings(config: &Config) -> Vec<(&'static str, String)> {
+    let accounts = &config.accounts;
+    let either = |is: bool, yes: &str, no: &str| if is { yes } else { no }.to_owned();
+    let issuers = accounts.issuers.iter();
+    let issuers = issuers.map(|issuer| format!("{} {:?} {:?}", issuer.issuer, issuer.audience, issuer.user_claim));
+    vec![
+        ("auth", either(accounts.enforced, "on", "open")),
+        ("sign-up", either(accounts.sign_up_open, "open", "closed")),
+        ("session-ttl", format!("{}s", accounts.session_ttl_ms / 1000)),
+        ("issuers", digest(issuers)),
+        ("cors-origin", digest(&accounts.cors_origins)),
+        ("trusted-proxy", digest(&accounts.trusted_proxies)),
+        ("outgoing-allow", digest(&accounts.outgoing_allowed)),
+        ("tls-cert", either(config.tls.client.is_some(), "set", "unset")),
+        ("peer-tls-cert", either(config.tls.peer.is_some(), "set", "unset")),
+        ("tls-optional", either(config.tls.optional, "on", "off")),
+        ("search", either(config.search, "on", "off")),
+        ("file-bytes-max", config.file_bytes_max.to_string()),
+        ("file-quota", config.file_quota.to_string()),
+        ("user-rate-limit", config.user_rate_limit.to_string()),
+        ("user-rate-burst", config.user_rate_burst.to_string()),
+        ("journal-age-max-s", config.journal_age_max_s.to_string()),
+        ("journal-changes-max", config.journal_changes_max.to_string()),
+        ("cluster-version-max", config.cluster_version_max.to_string()),
+        ("heartbeat-interval-ms", config.heartbeat_interval_ms.to_string()),
+        ("election-timeout-min-ms", config.election_timeout_min_ms.to_string()),
+        ("election-timeout-max-ms", config.election_timeout_max_ms.to_string()),
+    ]
+}
+
+/// Summarises a list, regardless of its order. The items are not shown, because they may name an operator's internal
+/// hosts.
+fn digest(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    items.sort();
+    match items.len() {
+        0 => "none".to_owned(),
+        count => format!(
+            "list of {count}, digest {:04x}",
+            xxh3_64(items.join("\n").as_bytes()) >> 48
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_digest_depends_on_the_items_and_not_on_their_order() {
+        assert_eq!(digest(["a", "b"]), digest(["b", "a"]));
+        assert_ne!(digest(["a", "b"]), digest(["a", "c"]));
+        assert_eq!(digest([""; 0]), "none");
+    }
+}

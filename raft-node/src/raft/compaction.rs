@@ -1,0 +1,171 @@
+//! Keeps the log bounded: takes a snapshot of the state, then purges entries that the snapshot covers.
+//!
+//! openraft's own schedule is never used (see docs/adr). A purge happens only after the snapshot is on disk and the
+//! state is synced, and it stays below the index that this node has applied.
+
+pub(crate) mod trigger;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver;
+use quorate_storage::log::LogStore;
+use quorate_storage::state::StateStore;
+use rand::{Rng, RngExt};
+use tokio::time::{Instant, timeout};
+
+pub use self::trigger::CompactionTrigger;
+use crate::node::NodeCore;
+use crate::raft::runtime::SeededRng;
+use crate::raft::snapshots::Snapshots;
+use crate::tasks::run_blocking;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The minimum time between a snapshot and the next one triggered by log size. Each snapshot costs a flush.
+const PAUSE_MIN: Duration = Duration::from_secs(5);
+/// The log bytes to keep when the disk is nearly full or an operator asks for a snapshot. This is enough for a follower
+/// that is slightly behind.
+const KEEP_BYTES_MIN: u64 = 16 << 20;
+/// The number of newest entries that are always kept. A purge must stay below the entries that the Raft core is about
+/// to apply (openraft issue 2116).
+const KEEP_ENTRIES_MIN: u64 = 64;
+/// How long to wait for the Raft core to adopt a snapshot. After a time-out, a later pass tries again.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How much of the log is kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogBounds {
+    /// The maximum size. At this size, or up to an eighth below it, a snapshot is taken and the log is cut to half of
+    /// this size.
+    pub bytes_max: u64,
+    /// Entries older than this are purged.
+    pub age_max: Duration,
+}
+
+/// Compacts the log whenever it exceeds its bounds or a snapshot is requested. Runs until the node stops.
+pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
+    core: Arc<NodeCore<S>>,
+    log: L,
+    snapshots: Snapshots<S>,
+    bounds: LogBounds,
+) {
+    let mut last = None::<Instant>;
+    let mut aged = Instant::now();
+    // The size threshold is drawn only when needed, because an unused random number would shift all later ones in a
+    // simulation.
+    let mut too_much = None::<u64>;
+    loop {
+        tokio::select! {
+            () = core.compaction.wake.notified() => {}
+            () = tokio::time::sleep(CHECK_INTERVAL) => {}
+        }
+        let asked = core.compaction.requested.swap(false, Ordering::Relaxed);
+        let room_needed = core.compaction.space_needed.swap(false, Ordering::Relaxed);
+        let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
+        // The receiver of a snapshot needs the entries after it. So postpone compaction during a transfer, unless the
+        // log has grown to twice its limit.
+        let far_too_long = log.index_to_keep_bytes(bounds.bytes_max.saturating_mul(2)).is_some();
+        let sending = core.pool.transfers.sending() > 0 && !far_too_long;
+        let too_long = !paused && !sending && log.index_to_keep_bytes(threshold_min(bounds.bytes_max)).is_some() && {
+            let too_much = *too_much.get_or_insert_with(|| random_threshold(bounds.bytes_max, &mut SeededRng));
+            log.index_to_keep_bytes(too_much).is_some()
+        };
+        // Check the age only occasionally. Otherwise every second would bring a snapshot to purge one second of
+        // entries.
+        let look_at_age = aged.elapsed() >= bounds.age_max / 8;
+        let too_old = look_at_age && !sending && log.index_older_than(bounds.age_max).is_some();
+        if look_at_age {
+            aged = Instant::now();
+        }
+        if !(asked || room_needed || too_long || too_old) {
+            continue;
+        }
+        last = Some(Instant::now());
+        too_much = None;
+        let keep_bytes = match asked || room_needed {
+            true => KEEP_BYTES_MIN.min(bounds.bytes_max / 2),
+            false => bounds.bytes_max / 2,
+        };
+        let (by_bytes, by_age) = (
+            log.index_to_keep_bytes(keep_bytes),
+            log.index_older_than(bounds.age_max),
+        );
+        if room_needed {
+            // Reclaim space before the snapshot, which would keep the obsolete files alive.
+            let (state, log) = (core.state.clone(), log.clone());
+            let reclaimed = run_blocking(move || {
+                log.reclaim();
+                state.reclaim()
+            });
+            if let Err(error) = reclaimed.await {
+                tracing::warn!(%error, "failed to reclaim disk space");
+            }
+        }
+        if let Err(error) = compact(&core, &snapshots, by_bytes.max(by_age)).await {
+            tracing::warn!(%error, "failed to take a snapshot, so the log was not compacted");
+        }
+    }
+}
+
+fn threshold_min(bytes_max: u64) -> u64 {
+    bytes_max - bytes_max / 8
+}
+
+/// Returns a random threshold up to an eighth below `bytes_max`. All nodes have the same log, so with the same
+/// threshold they would all take a snapshot at the same moment.
+fn random_threshold(bytes_max: u64, dice: &mut impl Rng) -> u64 {
+    dice.random_range(threshold_min(bytes_max)..=bytes_max)
+}
+
+async fn compact<S: StateStore>(
+    core: &NodeCore<S>,
+    snapshots: &Snapshots<S>,
+    purge_upto: Option<u64>,
+) -> io::Result<()> {
+    let began = Instant::now();
+    // This also syncs the state, so recovery after a crash does not need the entries that are purged below.
+    snapshots.prepare().await?;
+    let applied = core.applied.borrow().index();
+    let mut metrics = core.raft.metrics();
+    let before = metrics.borrow_watched().snapshot;
+    core.raft.trigger().snapshot().await.map_err(io::Error::other)?;
+    let taken = async {
+        loop {
+            let snapshot = metrics.borrow_and_update().snapshot;
+            if snapshot != before || snapshot.is_some_and(|id| id.index >= applied) {
+                return snapshot;
+            }
+            if metrics.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
+    };
+    let snapshot = timeout(SNAPSHOT_TIMEOUT, taken).await.map_err(io::Error::other)?;
+    let covered = snapshot.map_or(0, |id| id.index);
+    let purge_upto = purge_upto.map(|upto| upto.min(covered.saturating_sub(KEEP_ENTRIES_MIN)));
+    tracing::info!(
+        covered,
+        ?purge_upto,
+        ms = began.elapsed().as_millis(),
+        "took a snapshot"
+    );
+    if let Some(upto) = purge_upto.filter(|upto| *upto > 0) {
+        core.raft.trigger().purge_log(upto).await.map_err(io::Error::other)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_comes_up_to_an_eighth_earlier_than_the_bound_and_never_later() {
+        let drawn: Vec<u64> = (0..1000).map(|_| random_threshold(800, &mut SeededRng)).collect();
+        assert!(drawn.iter().all(|bytes| (700..=800).contains(bytes)), "{drawn:?}");
+        assert!(drawn.iter().any(|bytes| *bytes < 750) && drawn.iter().any(|bytes| *bytes > 750));
+        assert_eq!(random_threshold(0, &mut SeededRng), 0);
+    }
+}

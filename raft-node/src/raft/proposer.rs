@@ -1,0 +1,451 @@
+//! Batches commands into log entries, for throughput. Commands that arrive while earlier entries are in flight are
+//! proposed together as one entry, so they share one round trip and one fsync per node.
+
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::{ClientWriteError, RaftError};
+use quorate_state_machine::command::is_delayable;
+use quorate_state_machine::{EntryMeta, Outcome, PackedEntry};
+use quorate_storage::FatalHook;
+use quorate_storage::state::StateStore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
+use tokio::time::Instant;
+
+use crate::clock::Clock;
+use crate::metrics::ProposalMetrics;
+use crate::raft::batching::Batching;
+use crate::raft::large_commands::LargeCommands;
+use crate::raft::state_machine::{AppliedState, Raft};
+use crate::raft::types::Payload;
+use crate::tasks::spawn_critical;
+
+/// The maximum number of entries in flight. With two, the disk can write one while the other is on the network. More
+/// would only make the batches smaller.
+const ENTRIES_IN_FLIGHT_MAX: usize = 2;
+/// The maximum number of commands in one entry. It bounds the time that applying the entry takes.
+const BATCH_COMMANDS_MAX: usize = 1024;
+/// The maximum bytes in one entry, not counting the command that crosses the limit (at most a little over 4 MiB).
+const BATCH_BYTES_MAX: usize = 1 << 20;
+/// The maximum number of queued commands. Beyond it, new ones are refused with 429. At 10,000 commands a second, a full
+/// queue already means a wait of 0.4 s.
+const QUEUE_COMMANDS_MAX: usize = 4096;
+/// The maximum age of the oldest queued command while entries are being committed. Beyond it, new commands are refused
+/// with 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out after seconds. A
+/// healthy queue empties every few milliseconds, and the longest stall of a disk that repairs itself is below this
+/// limit.
+const QUEUE_AGE_MAX: Duration = Duration::from_secs(1);
+/// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
+/// for a majority until its deadline.
+const STALL_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a receipt may be delayed to share an entry with other commands, so that many readers cause few log entries.
+const DELAY_MAX: Duration = Duration::from_millis(900);
+/// The maximum bytes of commands that are queued or in flight. Beyond it, new ones are refused with 429. Without a
+/// majority, they would otherwise pile up until their deadlines.
+const QUEUE_BYTES_MAX: usize = 64 << 20;
+
+/// Why a command has no outcome.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ProposeError {
+    /// Certainly not proposed: this node does not lead, or its lease has run out.
+    NotLeader,
+    /// Certainly not proposed: the queue is full, its oldest command is too old, or it is too long for the deadline.
+    Overloaded,
+    /// Certainly not proposed: the deadline passed in the queue, and nothing was committed meanwhile for lack of a
+    /// majority.
+    Expired,
+    /// Certainly not proposed: this node is shutting down.
+    Stopped,
+    /// The command may still be committed: it is in this node's log, and perhaps in others.
+    Unknown(String),
+}
+
+/// A queued command. The proposer and the caller race to move `stage` away from `QUEUED`. If the proposer wins, the
+/// command is proposed. If the caller wins, after its deadline has passed, the command is never proposed.
+struct QueuedCommand {
+    command: Bytes,
+    since: Instant,
+    /// The time from which the command is proposed even if no other command is waiting.
+    due: Instant,
+    stage: Arc<AtomicU8>,
+    answer: Answer,
+    /// The command's share of `QUEUE_BYTES_MAX`.
+    permit: OwnedSemaphorePermit,
+}
+
+type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
+
+const QUEUED: u8 = 0;
+const PROPOSED: u8 = 1;
+const CANCELLED: u8 = 2;
+
+#[derive(Clone)]
+pub struct Proposer {
+    queue: mpsc::Sender<QueuedCommand>,
+    /// Commands that may be delayed to share an entry with others.
+    delayable: mpsc::Sender<QueuedCommand>,
+    bytes: Arc<Semaphore>,
+    large: LargeCommands,
+    flow: SharedFlow,
+    applied: watch::Receiver<AppliedState>,
+    metrics: ProposalMetrics,
+}
+
+impl Proposer {
+    pub fn start<S: StateStore>(
+        raft: Raft<S>,
+        applied: watch::Receiver<AppliedState>,
+        clock: Clock,
+        metrics: ProposalMetrics,
+        on_fatal: FatalHook,
+    ) -> Self {
+        let (queue, waiting) = mpsc::channel(QUEUE_COMMANDS_MAX);
+        let (patient, may_wait) = mpsc::channel(QUEUE_COMMANDS_MAX);
+        let flow = SharedFlow::default();
+        let pump = Batcher {
+            raft,
+            flow: flow.clone(),
+            head: None,
+            applied: applied.clone(),
+            metrics: metrics.clone(),
+            waiting,
+            delayable: may_wait,
+            delayed: VecDeque::new(),
+            due: None,
+            clock,
+        };
+        spawn_critical("the proposer", on_fatal, pump.run());
+        let bytes = Arc::new(Semaphore::new(QUEUE_BYTES_MAX));
+        Self {
+            queue,
+            delayable: patient,
+            bytes,
+            large: LargeCommands::new(),
+            flow,
+            applied,
+            metrics,
+        }
+    }
+
+    /// Proposes an encoded envelope on this node and waits until it is applied here.
+    pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
+        if command.len() <= BATCH_BYTES_MAX {
+            return self.enqueue(command, deadline).await;
+        }
+        let paced = Box::pin(self.large.pace(deadline, self.enqueue(command, deadline))).await;
+        paced.unwrap_or_else(|| self.failed(ProposeError::Overloaded))
+    }
+
+    async fn enqueue(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
+        let (answer, outcome) = oneshot::channel();
+        let stage = Arc::new(AtomicU8::new(QUEUED));
+        let applied_before = self.applied.borrow().index();
+        let now = Instant::now();
+        if self.flow.lock().is_overloaded(now) {
+            return self.failed(ProposeError::Overloaded);
+        }
+        let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
+        let Ok(room) = self.bytes.clone().try_acquire_many_owned(size) else {
+            return self.failed(ProposeError::Overloaded);
+        };
+        let (queue, patience) = match is_delayable(&command) {
+            // If the deadline is near, leave half of the remaining time for replication.
+            true => (
+                &self.delayable,
+                DELAY_MAX.min(deadline.saturating_duration_since(now) / 2),
+            ),
+            false => (&self.queue, Duration::ZERO),
+        };
+        let waiting = QueuedCommand {
+            command,
+            since: now,
+            due: now + patience,
+            stage: stage.clone(),
+            answer,
+            permit: room,
+        };
+        match queue.try_send(waiting) {
+            Ok(()) => {}
+            Err(mpsc::error::TrySendError::Full(_)) => return self.failed(ProposeError::Overloaded),
+            Err(mpsc::error::TrySendError::Closed(_)) => return self.failed(ProposeError::Stopped),
+        }
+        self.metrics.pending.inc();
+        let result = tokio::time::timeout_at(deadline, outcome).await;
+        self.metrics.pending.dec();
+        match result {
+            Ok(Ok(Ok(outcome))) => {
+                self.metrics.committed.inc();
+                Ok(outcome)
+            }
+            Ok(Ok(Err(error))) => self.failed(error),
+            Ok(Err(_)) => self.failed(cancel_unless_proposed(
+                &stage,
+                ProposeError::Stopped,
+                "the node stopped",
+            )),
+            Err(_) => {
+                // If entries were applied meanwhile, the queue was too long. Otherwise there is no majority.
+                let moved = self.applied.borrow().index() > applied_before;
+                let given_up = if moved {
+                    ProposeError::Overloaded
+                } else {
+                    ProposeError::Expired
+                };
+                self.failed(cancel_unless_proposed(
+                    &stage,
+                    given_up,
+                    "no majority confirmed it in time",
+                ))
+            }
+        }
+    }
+
+    fn failed(&self, error: ProposeError) -> Result<Outcome, ProposeError> {
+        let reason = match &error {
+            ProposeError::NotLeader => "not_leader",
+            ProposeError::Overloaded => "overloaded",
+            ProposeError::Expired => "expired",
+            ProposeError::Stopped => "stopped",
+            ProposeError::Unknown(_) => "unknown",
+        };
+        self.metrics.failed.with_label_values(&[reason]).inc();
+        Err(error)
+    }
+}
+
+/// Cancels the command and returns `given_up` if it is still queued. Otherwise returns `Unknown`.
+fn cancel_unless_proposed(stage: &AtomicU8, given_up: ProposeError, unknown: &str) -> ProposeError {
+    match stage.compare_exchange(QUEUED, CANCELLED, Ordering::AcqRel, Ordering::Acquire) {
+        Ok(_) => given_up,
+        Err(_) => ProposeError::Unknown(unknown.to_owned()),
+    }
+}
+
+/// The progress of the queue, used to detect overload.
+#[derive(Debug, Default)]
+struct QueueProgress {
+    /// When the oldest queued command arrived.
+    head: Option<Instant>,
+    /// When an entry was last committed.
+    last_commit: Option<Instant>,
+}
+
+impl QueueProgress {
+    /// Returns whether the queue is overloaded: its oldest command is too old, although entries are being committed.
+    fn is_overloaded(&self, now: Instant) -> bool {
+        let within = |since: Option<Instant>, time| since.is_some_and(|since| now.duration_since(since) <= time);
+        self.head.is_some() && !within(self.head, QUEUE_AGE_MAX) && within(self.last_commit, STALL_TIMEOUT)
+    }
+}
+
+/// The lock is held for a few instructions, never across an await.
+#[derive(Debug, Clone, Default)]
+struct SharedFlow(Arc<Mutex<QueueProgress>>);
+
+impl SharedFlow {
+    fn lock(&self) -> MutexGuard<'_, QueueProgress> {
+        self.0.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+struct Batcher<S: StateStore> {
+    raft: Raft<S>,
+    flow: SharedFlow,
+    /// The oldest waiting command, taken out of the channel so that its age is known.
+    head: Option<QueuedCommand>,
+    applied: watch::Receiver<AppliedState>,
+    metrics: ProposalMetrics,
+    waiting: mpsc::Receiver<QueuedCommand>,
+    delayable: mpsc::Receiver<QueuedCommand>,
+    /// The commands taken from `may_wait`, at most `BATCH_COMMANDS_MAX`.
+    delayed: VecDeque<QueuedCommand>,
+    /// The earliest `due` time in `gathered`.
+    due: Option<Instant>,
+    clock: Clock,
+}
+
+impl<S: StateStore> Batcher<S> {
+    async fn run(mut self) {
+        let mut in_flight = FuturesUnordered::new();
+        let mut gathering = Batching::default();
+        loop {
+            let due = self.due;
+            let is_due = self.delayed.len() >= BATCH_COMMANDS_MAX || due.is_some_and(|due| due <= Instant::now());
+            let may_pack = (self.head.is_some() || is_due) && in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
+            tokio::select! {
+                biased;
+                Some(committed) = in_flight.next() => {
+                    if committed {
+                        self.flow.lock().last_commit = Some(Instant::now());
+                    }
+                }
+                first = self.waiting.recv(), if self.head.is_none() => {
+                    let Some(first) = first else { break };
+                    self.set_head(Some(first));
+                }
+                Some(patient) = self.delayable.recv(), if self.delayed.len() < BATCH_COMMANDS_MAX => {
+                    self.due = Some(self.due.map_or(patient.due, |due| due.min(patient.due)));
+                    self.delayed.push_back(patient);
+                }
+                () = tokio::task::yield_now(), if may_pack => {
+                    if gathering.goes_on(self.waiting.len(), BATCH_COMMANDS_MAX) {
+                        continue;
+                    }
+                    gathering = Batching::default();
+                    if let Some(pack) = self.next_pack() {
+                        self.metrics.packed.observe(pack.answers.len() as f64);
+                        in_flight.push(propose(self.raft.clone(), pack));
+                    }
+                }
+                () = tokio::time::sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() && !is_due => {}
+            }
+        }
+    }
+
+    /// Builds the next entry. Returns `None` if all waiting commands have been cancelled.
+    fn next_pack(&mut self) -> Option<Batch> {
+        let pack = self.pack();
+        let next = self.waiting.try_recv().ok();
+        self.set_head(next);
+        (!pack.answers.is_empty()).then_some(pack)
+    }
+
+    fn set_head(&mut self, head: Option<QueuedCommand>) {
+        self.flow.lock().head = head.as_ref().map(|waiting| waiting.since);
+        self.head = head;
+    }
+
+    /// Builds one entry from the commands that are queued now, without waiting for more. Delayable commands are
+    /// included next to each other, because adjacent ones share a revision.
+    fn pack(&mut self) -> Batch {
+        let mut commands = Vec::new();
+        let mut answers = Vec::new();
+        let mut bytes = 0;
+        let mut next = self.head.take();
+        // Delayable commands that are due come right after the head, however many other commands are queued.
+        let is_due = self.due.is_some_and(|due| due <= Instant::now());
+        loop {
+            let gathered = match next.is_none() && is_due {
+                true => self.delayed.pop_front(),
+                false => None,
+            };
+            let waiting = next
+                .take()
+                .or(gathered)
+                .or_else(|| self.waiting.try_recv().ok())
+                .or_else(|| self.delayed.pop_front());
+            let Some(waiting) = waiting else { break };
+            let proposed = waiting
+                .stage
+                .compare_exchange(QUEUED, PROPOSED, Ordering::AcqRel, Ordering::Acquire);
+            if waiting.due == waiting.since {
+                self.metrics.queued.observe(waiting.since.elapsed().as_secs_f64());
+            }
+            if proposed.is_ok() {
+                bytes += waiting.command.len();
+                commands.push(waiting.command);
+                answers.push(Proposed {
+                    stage: waiting.stage,
+                    answer: waiting.answer,
+                    _permit: waiting.permit,
+                });
+            }
+            if commands.len() >= BATCH_COMMANDS_MAX || bytes >= BATCH_BYTES_MAX {
+                break;
+            }
+        }
+        self.due = self.delayed.iter().map(|waiting| waiting.due).min();
+        let entry = PackedEntry {
+            meta: self.stamp(),
+            commands: commands.iter().map(|command: &Bytes| command.as_ref()).collect(),
+        };
+        Batch {
+            payload: Payload(entry.encode().into()),
+            answers,
+        }
+    }
+
+    fn stamp(&self) -> EntryMeta {
+        let term = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
+        self.clock.stamp(term, self.applied.borrow().elapsed_ms)
+    }
+}
+
+/// One entry, and the reply channel of each of its commands.
+struct Batch {
+    payload: Payload,
+    answers: Vec<Proposed>,
+}
+
+struct Proposed {
+    stage: Arc<AtomicU8>,
+    answer: Answer,
+    /// Released when the entry's proposal has succeeded or failed.
+    _permit: OwnedSemaphorePermit,
+}
+
+/// Proposes the entry and sends each caller its result. Returns whether the entry was committed.
+async fn propose<S: StateStore>(raft: Raft<S>, pack: Batch) -> bool {
+    let mut committed = false;
+    let results = match raft.client_write(pack.payload).await {
+        Ok(written) => {
+            assert_eq!(
+                written.data.len(),
+                pack.answers.len(),
+                "apply answers every command of an entry"
+            );
+            committed = true;
+            written.data.into_iter().map(Ok).collect()
+        }
+        Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
+            vec![Err(ProposeError::NotLeader); pack.answers.len()]
+        }
+        Err(error) => vec![Err(ProposeError::Unknown(error.to_string())); pack.answers.len()],
+    };
+    for (proposed, result) in pack.answers.into_iter().zip(results) {
+        if result == Err(ProposeError::NotLeader) {
+            // Reset the stage, so that a caller that times out at this very moment does not report an unknown outcome.
+            proposed.stage.store(QUEUED, Ordering::Release);
+        }
+        // Sending fails if the caller has stopped waiting.
+        let _ = proposed.answer.send(result);
+    }
+    committed
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_queue_is_overloaded_only_while_entries_commit() {
+        let came = Instant::now();
+        let flow = |head: Option<Instant>, moved_after_ms: Option<u64>| QueueProgress {
+            head,
+            last_commit: moved_after_ms.map(|ms| came + Duration::from_millis(ms)),
+        };
+        let after = |ms| came + Duration::from_millis(ms);
+        let waits = Some(came);
+        assert!(!flow(None, Some(1000)).is_overloaded(after(1500)), "the queue is empty");
+        assert!(
+            !flow(waits, Some(900)).is_overloaded(after(1000)),
+            "the head is not too old"
+        );
+        assert!(flow(waits, Some(900)).is_overloaded(after(1001)));
+        assert!(
+            flow(waits, Some(0)).is_overloaded(after(1500)),
+            "a commit 1.5 s ago is progress"
+        );
+        assert!(!flow(waits, Some(0)).is_overloaded(after(2001)), "commits have stopped");
+        assert!(
+            !flow(waits, None).is_overloaded(after(60_000)),
+            "nothing was ever committed"
+        );
+    }
+}

@@ -1,0 +1,154 @@
+//! Linearizable reads: finds the entry that this node must have applied before it may answer a read.
+//!
+//! The leader confirms that it still leads with a round of heartbeats that begins after the read arrived (Raft
+//! dissertation, section 6.4). One round serves all reads that arrived before it began. A read that arrives later waits
+//! for the next round.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use quorate_storage::FatalHook;
+use quorate_storage::log::LogId;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::raft::batching::Batching;
+use crate::tasks::spawn_critical;
+
+/// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429.
+const QUEUE_READS_MAX: usize = 8192;
+
+/// The time after which an unanswered round fails. Its readers retry until their own deadlines.
+pub const ROUND_TIMEOUT: Duration = Duration::from_millis(1000);
+/// The network round trips that a round may need: a follower asks the leader, the leader asks a majority, and each may
+/// have to dial first. A follower's call to the leader uses this as its time-out if it exceeds `ROUND_TIMEOUT`.
+pub const ROUND_ROUND_TRIPS: u32 = 6;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReadIndexError {
+    /// The queue is full.
+    Overloaded,
+    /// There is no leader, or it could not confirm that it leads. The read can be retried.
+    NotConfirmed(String),
+}
+
+type Answer = Result<LogId, ReadIndexError>;
+
+/// Runs one round: on the local Raft core if this node leads, and otherwise by a call to the leader.
+pub type Round = Arc<dyn Fn() -> BoxFuture<'static, Result<LogId, String>> + Send + Sync>;
+
+#[derive(Clone)]
+pub struct ReadIndex {
+    queue: mpsc::Sender<oneshot::Sender<Answer>>,
+}
+
+impl ReadIndex {
+    pub fn start(round: Round, on_fatal: FatalHook) -> Self {
+        let (queue, waiting) = mpsc::channel(QUEUE_READS_MAX);
+        spawn_critical("the read index task", on_fatal, run_rounds(waiting, round));
+        Self { queue }
+    }
+
+    /// Returns the entry that must be applied before a read that begins now may be answered.
+    pub async fn get(&self) -> Answer {
+        let (tx, rx) = oneshot::channel();
+        self.queue.try_send(tx).map_err(|error| match error {
+            mpsc::error::TrySendError::Full(_) => ReadIndexError::Overloaded,
+            mpsc::error::TrySendError::Closed(_) => ReadIndexError::NotConfirmed("read task has stopped".to_owned()),
+        })?;
+        rx.await
+            .unwrap_or_else(|_| Err(ReadIndexError::NotConfirmed("this node is shutting down".to_owned())))
+    }
+}
+
+async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round: Round) {
+    let mut readers = Vec::new();
+    while let Some(first) = waiting.recv().await {
+        readers.push(first);
+        let mut gathering = Batching::default();
+        loop {
+            tokio::task::yield_now().await;
+            if !gathering.goes_on(waiting.len(), QUEUE_READS_MAX) {
+                break;
+            }
+        }
+        // Sharing a round is safe only because all its readers are collected before it begins.
+        readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
+        let answer = match tokio::time::timeout(ROUND_TIMEOUT, round()).await {
+            Ok(Ok(log_id)) => Ok(log_id),
+            Ok(Err(reason)) => Err(ReadIndexError::NotConfirmed(reason)),
+            Err(_) => Err(ReadIndexError::NotConfirmed(
+                "no majority confirmed the leader in time".to_owned(),
+            )),
+        };
+        for reader in readers.drain(..) {
+            // Sending fails if the reader has stopped waiting.
+            let _ = reader.send(answer.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use tokio::sync::Semaphore;
+
+    use super::*;
+
+    fn log_id(index: u64) -> LogId {
+        LogId {
+            term: 1,
+            leader: 1,
+            index,
+        }
+    }
+
+    /// A read that arrives while a round is in flight must not be answered by that round.
+    #[tokio::test]
+    async fn a_read_joins_only_a_round_that_was_not_sent() {
+        let rounds = Arc::new(AtomicU64::new(0));
+        let gate = Arc::new(Semaphore::new(0));
+        let (started_tx, mut started) = mpsc::unbounded_channel();
+        let round: Round = {
+            let (rounds, gate) = (rounds.clone(), gate.clone());
+            Arc::new(move || {
+                let (rounds, gate, started_tx) = (rounds.clone(), gate.clone(), started_tx.clone());
+                Box::pin(async move {
+                    let n = rounds.fetch_add(1, Ordering::SeqCst) + 1;
+                    started_tx.send(n).unwrap();
+                    gate.acquire().await.unwrap().forget();
+                    Ok(log_id(n))
+                })
+            })
+        };
+        let reads = ReadIndex::start(round, Arc::new(|reason| panic!("{reason}")));
+        let first = tokio::spawn({
+            let reads = reads.clone();
+            async move { reads.get().await }
+        });
+        assert_eq!(started.recv().await, Some(1));
+        // Round 1 is in flight, so these reads must share round 2.
+        let answers = Arc::new(Mutex::new(Vec::new()));
+        let late: Vec<_> = (0..3)
+            .map(|_| {
+                let (reads, answers) = (reads.clone(), answers.clone());
+                tokio::spawn(async move {
+                    let answer = reads.get().await.unwrap();
+                    answers.lock().unwrap().push(answer.index);
+                })
+            })
+            .collect();
+        while reads.queue.capacity() > QUEUE_READS_MAX - 3 {
+            tokio::task::yield_now().await;
+        }
+        gate.add_permits(2);
+        assert_eq!(first.await.unwrap(), Ok(log_id(1)));
+        for read in late {
+            read.await.unwrap();
+        }
+        assert_eq!(*answers.lock().unwrap(), [2, 2, 2]);
+        assert_eq!(rounds.load(Ordering::SeqCst), 2);
+    }
+}
