@@ -6,8 +6,8 @@
 //! | `upload` | stores a new content on a majority |
 //! | `reading` | reads blocks from this node's disk or from another node |
 //! | `copying` | copies one content to this node |
-//! | `completing` | copies all contents that the state references; membership changes wait for that |
-//! | `upkeep` | finds damage, and removes unreferenced contents |
+//! | `backfill` | copies all contents that the state references; membership changes wait for that |
+//! | `maintenance` | finds damage, and removes unreferenced contents |
 //! | [`archive`] | serves all contents as one byte stream, for backups |
 
 pub mod archive;

@@ -55,7 +55,7 @@ pub enum Purpose {
     Bootstrap,
     /// Snapshots, for nodes that need entries that were purged from the log.
     Snapshot,
-    /// Gossip, which may be lost (see `whispers`). Used from cluster version 4 on.
+    /// Gossip, which may be lost (see `gossip`). Used from cluster version 4 on.
     News,
     /// The contents of users' files. Used from cluster version 4 on.
     Files,
@@ -127,12 +127,12 @@ pub enum Request {
     },
     /// A vote request in an election that was started because the leader's process is gone (see `failover`).
     FailoverVote(WireVoteRequest),
-    /// A batch of gossip (see `whispers`).
+    /// A batch of gossip (see `gossip`).
     Whisper {
         news: Vec<Blob>,
     },
     File(FileRequest),
-    /// Asks for the peer's report (see `reports`).
+    /// Asks for the peer's report (see `cluster::reports`).
     Report,
     /// Announces that the sender must not take part in the cluster any more, and is exiting (see `refusal`).
     Refused {

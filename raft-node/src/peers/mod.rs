@@ -25,6 +25,8 @@
 //! | [`tls`] | TCP with TLS on top, and certificates that identify nodes |
 //! | [`refusal_log`] | logs why peers are refused |
 //! | [`snapshot`] | sends and receives snapshots |
+//! | [`gossip`] | typing, presence and other short-lived information |
+//! | `notes` | what a node remembers about its peers across restarts |
 
 pub mod admin;
 mod append_server;

@@ -16,7 +16,7 @@
 //! | `inbound` | the connections from other nodes to this one |
 //! | `watch` | detecting the leader's death |
 //! | `probe` | time-outs and pauses for dialling the leader |
-//! | `ready` | connections that are opened in advance |
+//! | `preconnect` | connections that are opened in advance |
 //! | `decision` | pure logic: whether enough nodes have lost the leader, and which one campaigns |
 //! | `replace` | asking the other voters, and campaigning |
 
