@@ -8,7 +8,7 @@
 //! resumes after the file's last line.
 
 mod line;
-mod output;
+pub(crate) mod output;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -12,7 +12,7 @@ use quorate_state_machine::limits::{SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
 use quorate_state_machine::version::ENCRYPTED_URLS;
 use quorate_state_machine::{VERSION_MAX, VERSION_MIN};
 
-use crate::audit::Target;
+use crate::audit::output::Target;
 
 /// The default interval between the leader's heartbeats, in milliseconds.
 pub const HEARTBEAT_INTERVAL_MS: u64 = 50;

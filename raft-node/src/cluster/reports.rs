@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use bincode::{Decode, Encode};
 use futures::future::join_all;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;
@@ -16,7 +15,7 @@ use crate::node::NodeCore;
 use crate::peers::Purpose;
 use crate::peers::confirmed::Progress;
 use crate::peers::connection::CallError;
-use crate::peers::frame::{PROTOCOL_REPORTS, Reply, Request};
+use crate::peers::frame::{PROTOCOL_REPORTS, Reply, Report, Request};
 use crate::peers::pool::SILENCE_MAX;
 use crate::peers::resolver;
 
@@ -25,18 +24,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) const LAG_ENTRIES_MAX: u64 = 1024;
 /// A node is also behind if it has lacked a committed entry for longer than this.
 const LAG_MAX: Duration = Duration::from_secs(5);
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-#[non_exhaustive]
-pub struct Report {
-    /// The machine's own clock, uncorrected.
-    wall_ms: u64,
-    applied: Option<LogId>,
-    /// Why the node is behind, or `None` if it is up to date.
-    behind: Option<String>,
-    /// The progress that each member has confirmed, by store id.
-    confirmed: BTreeMap<u128, Progress>,
-}
 
 /// What the peers have reported. Each map has at most one entry for each member.
 #[derive(Debug, Default)]

@@ -18,8 +18,8 @@ use quorate_storage::log::{LogId, Vote};
 use quorate_storage::transfer::{Chunk, Manifest};
 
 use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
+use super::confirmed::Progress;
 use super::files::{FileReply, FileRequest};
-use crate::cluster::reports::Report;
 use crate::cluster::versions::Supported;
 use crate::raft::membership::{to_entry, to_record};
 use crate::raft::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
@@ -175,6 +175,19 @@ pub enum Reply {
     Report(Report),
     /// The reply to `Request::Refused`.
     RefusalReceived,
+}
+
+/// What a node regularly tells the other members about itself.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Report {
+    /// The machine's own clock, uncorrected.
+    pub(crate) wall_ms: u64,
+    pub(crate) applied: Option<LogId>,
+    /// Why the node is behind, or `None` if it is up to date.
+    pub(crate) behind: Option<String>,
+    /// The progress that each member has confirmed, by store id.
+    pub(crate) confirmed: BTreeMap<u128, Progress>,
 }
 
 /// The reply to `LostLeader`: whether the answering node has lost that leader too, and where its log ends. The log
