@@ -51,7 +51,7 @@ use crate::peers::gossip::Gossip;
 use crate::peers::{MemberList, Pool, Purpose};
 use crate::raft::compaction::trigger::CompactionTrigger;
 use crate::raft::proposer::{ProposeError, Proposer};
-use crate::raft::read_index::{ReadIndex, ReadIndexError};
+use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
 use crate::raft::state_machine::AppliedState;
 pub use crate::raft::state_machine::Raft;
 use crate::raft::types::{DataMetrics, ServerMetrics, to_stored_log_id};
@@ -310,7 +310,8 @@ impl<S: StateStore> NodeCore<S> {
             let membership = self.server.borrow_watched().membership_config.clone();
             membership.membership().get_joint_config().clone()
         };
-        match self.pool.followed.by_majority(since, self.book.id, voters).await {
+        let (acks, within) = (&self.pool.followed, round_timeout(self.round_trips.expected()));
+        match acks.wait_for_majority(since, self.book.id, within, voters).await {
             true => Ok(log_id),
             false => Err("no majority confirmed the leader in time".to_owned()),
         }

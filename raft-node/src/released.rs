@@ -212,3 +212,25 @@ pub(crate) mod tasks_names {
     #[doc(hidden)]
     pub use crate::tasks::{print_last_line as tell_last, spawn_critical as spawn_vital};
 }
+
+// The old methods, which have a fixed time-out.
+
+impl read_index::ReadIndex {
+    #[doc(hidden)]
+    pub fn start(round: read_index::Round, on_fatal: quorate_storage::FatalHook) -> Self {
+        Self::spawn(round, read_index::ROUND_TIMEOUT, on_fatal)
+    }
+}
+
+impl crate::peers::follower_acks::FollowerAcks {
+    #[doc(hidden)]
+    pub async fn by_majority(
+        &self,
+        since: crate::peers::follower_acks::Sent,
+        this: u64,
+        configs: impl Fn() -> Vec<std::collections::BTreeSet<u64>>,
+    ) -> bool {
+        self.wait_for_majority(since, this, read_index::ROUND_TIMEOUT, configs)
+            .await
+    }
+}

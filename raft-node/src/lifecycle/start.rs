@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 
 use anyhow::Context;
 use prometheus::IntCounter;
@@ -41,7 +42,7 @@ use crate::raft::config::raft_config;
 use crate::raft::events::{IdRefused, removed_message};
 use crate::raft::log_store::{RaftLog, sync_upto};
 use crate::raft::proposer::Proposer;
-use crate::raft::read_index::{ROUND_ROUND_TRIPS, ROUND_TIMEOUT, ReadIndex, Round};
+use crate::raft::read_index::{ReadIndex, Round, round_timeout};
 use crate::raft::snapshots::Snapshots;
 use crate::raft::state_machine::Machine;
 use crate::raft::watchers::Watchers;
@@ -163,7 +164,13 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         on_fatal.clone(),
     );
     let core = Arc::new_cyclic(|core: &Weak<NodeCore<S>>| {
-        let reads = ReadIndex::start(round(core.clone(), metrics.read_index_rounds), on_fatal.clone());
+        let round_trips = RoundTrips::new(config);
+        let within = round_timeout(round_trips.expected());
+        let reads = ReadIndex::spawn(
+            round(core.clone(), within, metrics.read_index_rounds),
+            within,
+            on_fatal.clone(),
+        );
         NodeCore {
             book,
             server: raft.server_metrics(),
@@ -180,7 +187,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             proposer,
             reads,
             contact: LeaderContact::new(config.election_timeout_max_ms),
-            round_trips: RoundTrips::new(config),
+            round_trips,
             failover: Failover::new(metrics.elections.clone()),
             changes: Changes::default(),
             hashes,
@@ -253,13 +260,12 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
 }
 
 /// Builds the function that runs one ReadIndex round, which confirms that the leader still leads.
-fn round<S: StateStore>(core: Weak<NodeCore<S>>, rounds: IntCounter) -> Round {
+fn round<S: StateStore>(core: Weak<NodeCore<S>>, within: Duration, rounds: IntCounter) -> Round {
     Arc::new(move || {
         let core = core.clone();
         rounds.inc();
         Box::pin(async move {
             let core = core.upgrade().ok_or_else(|| "this node is shutting down".to_owned())?;
-            let within = ROUND_TIMEOUT.max(core.round_trips.expected() * ROUND_ROUND_TRIPS);
             core.read_index_round(within).await
         })
     })

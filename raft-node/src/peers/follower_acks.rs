@@ -9,12 +9,12 @@
 //! confirm it too.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use crate::raft::quorum::each_has_quorum;
-use crate::raft::read_index::ROUND_TIMEOUT;
 
 /// The term and send time of a request that this node sent as leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,9 +50,14 @@ impl FollowerAcks {
     }
 
     /// Waits until a majority of each set of voters has answered a request that was sent in `since.term`, at or after
-    /// `since.at`. Returns false if that takes longer than `ROUND_TIMEOUT`. `this` is this node's id, which always
-    /// counts.
-    pub async fn by_majority(&self, since: Sent, this: u64, configs: impl Fn() -> Vec<BTreeSet<u64>>) -> bool {
+    /// `since.at`. Returns false if that takes longer than `within`. `this` is this node's id, which always counts.
+    pub async fn wait_for_majority(
+        &self,
+        since: Sent,
+        this: u64,
+        within: Duration,
+        configs: impl Fn() -> Vec<BTreeSet<u64>>,
+    ) -> bool {
         let mut newest = self.newest.subscribe();
         let confirmed = newest.wait_for(|newest| {
             each_has_quorum(&configs(), |voter| {
@@ -60,20 +65,20 @@ impl FollowerAcks {
                 voter == this || sent.is_some_and(|sent| sent.term == since.term && sent.at >= since.at)
             })
         });
-        matches!(timeout(ROUND_TIMEOUT, confirmed).await, Ok(Ok(_)))
+        matches!(timeout(within, confirmed).await, Ok(Ok(_)))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::time::Duration;
 
     use tokio::time::advance;
 
     use super::*;
 
     const MOMENT: Duration = Duration::from_millis(1);
+    const WITHIN: Duration = Duration::from_millis(2400);
 
     fn sent(term: u64, at: Instant) -> Sent {
         Sent { term, at }
@@ -82,7 +87,7 @@ mod tests {
     /// Returns whether the replies so far confirm node 1 as leader.
     async fn is_confirmed(followed: &FollowerAcks, since: Sent, configs: &[&[u64]]) -> bool {
         let configs: Vec<BTreeSet<u64>> = configs.iter().map(|voters| voters.iter().copied().collect()).collect();
-        followed.by_majority(since, 1, || configs.clone()).await
+        followed.wait_for_majority(since, 1, WITHIN, || configs.clone()).await
     }
 
     #[tokio::test(start_paused = true)]
@@ -131,6 +136,20 @@ mod tests {
         followed.answered(2, since);
         followed.answered(2, early);
         assert!(is_confirmed(&followed, since, &[&[1, 2, 3]]).await);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_wait_for_a_majority_lasts_as_long_as_the_caller_allows() {
+        let followed = FollowerAcks::default();
+        let since = sent(1, Instant::now());
+        assert!(!is_confirmed(&followed, since, &[&[1, 2, 3]]).await);
+        assert_eq!(since.at.elapsed(), WITHIN);
+        let slow_reply = async {
+            tokio::time::sleep(WITHIN - MOMENT).await;
+            followed.answered(2, since);
+        };
+        let (confirmed, ()) = tokio::join!(is_confirmed(&followed, since, &[&[1, 2, 3]]), slow_reply);
+        assert!(confirmed);
     }
 
     #[tokio::test(start_paused = true)]

@@ -18,11 +18,16 @@ use crate::tasks::spawn_critical;
 /// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429.
 const QUEUE_READS_MAX: usize = 8192;
 
-/// The time after which an unanswered round fails. Its readers retry until their own deadlines.
+/// The shortest time-out of a round. When a round fails, its readers retry until their own deadlines.
 pub const ROUND_TIMEOUT: Duration = Duration::from_millis(1000);
 /// The network round trips that a round may need: a follower asks the leader, the leader asks a majority, and each may
-/// have to dial first. A follower's call to the leader uses this as its time-out if it exceeds `ROUND_TIMEOUT`.
+/// have to dial first.
 pub const ROUND_ROUND_TRIPS: u32 = 6;
+
+/// Returns the time after which an unanswered round fails, for nodes that are up to `round_trip` apart.
+pub(crate) fn round_timeout(round_trip: Duration) -> Duration {
+    ROUND_TIMEOUT.max(round_trip * ROUND_ROUND_TRIPS)
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReadIndexError {
@@ -43,9 +48,10 @@ pub struct ReadIndex {
 }
 
 impl ReadIndex {
-    pub fn start(round: Round, on_fatal: FatalHook) -> Self {
+    /// Starts the task that runs the rounds. A round fails after `timeout`.
+    pub fn spawn(round: Round, timeout: Duration, on_fatal: FatalHook) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_READS_MAX);
-        spawn_critical("the read index task", on_fatal, run_rounds(waiting, round));
+        spawn_critical("the read index task", on_fatal, run_rounds(waiting, round, timeout));
         Self { queue }
     }
 
@@ -61,7 +67,7 @@ impl ReadIndex {
     }
 }
 
-async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round: Round) {
+async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round: Round, timeout: Duration) {
     let mut readers = Vec::new();
     while let Some(first) = waiting.recv().await {
         readers.push(first);
@@ -74,7 +80,7 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
         }
         // Sharing a round is safe only because all its readers are collected before it begins.
         readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
-        let answer = match tokio::time::timeout(ROUND_TIMEOUT, round()).await {
+        let answer = match tokio::time::timeout(timeout, round()).await {
             Ok(Ok(log_id)) => Ok(log_id),
             Ok(Err(reason)) => Err(ReadIndexError::NotConfirmed(reason)),
             Err(_) => Err(ReadIndexError::NotConfirmed(
@@ -105,6 +111,31 @@ mod tests {
         }
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_round_may_take_six_round_trips_or_a_second_but_no_longer() {
+        for (round_trip_ms, round_ms, confirmed, waited_ms) in [
+            (400, 2000, true, 2000),
+            (400, 60_000, false, 2400),
+            (10, 900, true, 900),
+            (10, 2000, false, 1000),
+        ] {
+            let round: Round = Arc::new(move || {
+                Box::pin(async move {
+                    tokio::time::sleep(Duration::from_millis(round_ms)).await;
+                    Ok(log_id(1))
+                })
+            });
+            let timeout = round_timeout(Duration::from_millis(round_trip_ms));
+            let reads = ReadIndex::spawn(round, timeout, Arc::new(|reason| panic!("{reason}")));
+            let began = tokio::time::Instant::now();
+            assert_eq!(
+                (reads.get().await.is_ok(), began.elapsed()),
+                (confirmed, Duration::from_millis(waited_ms)),
+                "a round of {round_ms} ms with a round trip of {round_trip_ms} ms"
+            );
+        }
+    }
+
     /// A read that arrives while a round is in flight must not be answered by that round.
     #[tokio::test]
     async fn a_read_joins_only_a_round_that_was_not_sent() {
@@ -123,7 +154,7 @@ mod tests {
                 })
             })
         };
-        let reads = ReadIndex::start(round, Arc::new(|reason| panic!("{reason}")));
+        let reads = ReadIndex::spawn(round, ROUND_TIMEOUT, Arc::new(|reason| panic!("{reason}")));
         let first = tokio::spawn({
             let reads = reads.clone();
             async move { reads.get().await }
