@@ -7,7 +7,7 @@ use quorate_client::Client;
 use quorate_client::wire::{BusChange, CHANGE_EVENTS, ChangeQuery};
 
 use super::exit::Failure;
-use super::following::{Outage, until_ctrl_c};
+use super::follow::{Outage, until_ctrl_c};
 use super::output::{Output, escape_json, escape_name, escape_text};
 
 const EXAMPLES: &str = "\

@@ -11,10 +11,10 @@ use tokio::sync::Notify;
 
 use super::changes::{Filter, filter_cells, line};
 use super::exit::Failure;
-use super::lists;
 use super::lock::run::RELEASE_TIMEOUT;
 use super::lock::{ms, parse_ttl};
 use super::output::{Output, escape_name, escape_text};
+use super::pagination;
 use super::printer::Printer;
 use super::signals::{Signals, signal_exit_code};
 
@@ -142,7 +142,7 @@ impl Consumer {
                     Ok((page.consumers, page.next_cursor))
                 };
                 let list = GroupList {
-                    consumers: lists::all(limit, page).await?,
+                    consumers: pagination::all(limit, page).await?,
                     next_cursor: None,
                 };
                 let header = ["group", "room", "events", "behind", "pending", "dead"];
@@ -160,7 +160,7 @@ impl Consumer {
                     Ok((page.dead, page.next_cursor))
                 };
                 let list = DeadList {
-                    dead: lists::all(limit, page).await?,
+                    dead: pagination::all(limit, page).await?,
                     next_cursor: None,
                 };
                 output.value(&list, || {

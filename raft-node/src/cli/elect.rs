@@ -11,10 +11,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use super::exit::Failure;
-use super::following::{Outage, until_ctrl_c};
-use super::lock::run::bounds::{LeaseTiming, TTL_MIN};
+use super::follow::{Outage, until_ctrl_c};
 use super::lock::run::renewals::{Lease, RESULTS_CAPACITY, RenewalResult, Renewer};
-use super::lock::run::tenure::{GuardedCommand, Outcome};
+use super::lock::run::supervisor::{GuardedCommand, Outcome};
+use super::lock::run::timing::{LeaseTiming, TTL_MIN};
 use super::lock::run::{RELEASE_TIMEOUT, clock};
 use super::lock::{default_owner, ms, parse_json, parse_ttl};
 use super::output::{Output, escape_name};

@@ -10,8 +10,8 @@ use serde_json::json;
 use super::changes::{Filter, filter_cells};
 use super::consumer::with_progress;
 use super::exit::Failure;
-use super::lists;
 use super::output::{Output, escape_name, escape_text};
+use super::pagination;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -135,7 +135,7 @@ impl Hook {
                     Ok((page.hooks, page.next_cursor))
                 };
                 let list = HookList {
-                    hooks: lists::all(limit, page).await?,
+                    hooks: pagination::all(limit, page).await?,
                     next_cursor: None,
                 };
                 let header = ["hook", "room", "events", "state", "pending", "failed", "url"];
@@ -153,7 +153,7 @@ impl Hook {
                     Ok((page.deliveries, page.next_cursor))
                 };
                 let list = HookDeliveryList {
-                    deliveries: lists::all(limit, page).await?,
+                    deliveries: pagination::all(limit, page).await?,
                     next_cursor: None,
                 };
                 let header = ["id", "state", "event", "attempts", "reason"];

@@ -5,8 +5,8 @@ use quorate_client::wire::{Invitation, Overview, Summary};
 
 use super::exit::Failure;
 use super::history::time;
-use super::lists;
 use super::output::{Output, escape_text};
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate inbox --as alice
@@ -30,7 +30,7 @@ impl Inbox {
             first.get_or_init(|| (page.position, page.invitations));
             Ok((page.rooms, page.next_cursor))
         };
-        let rooms = lists::all(self.limit, page).await?;
+        let rooms = pagination::all(self.limit, page).await?;
         let (position, invitations) = first.into_inner().unwrap_or_default();
         let overview = Overview {
             position,

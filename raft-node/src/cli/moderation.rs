@@ -7,8 +7,8 @@ use serde_json::json;
 
 use super::exit::Failure;
 use super::history::time;
-use super::lists;
 use super::output::{Output, escape_text};
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate moderate invite ops carol --as alice        allow carol to join the room
@@ -121,7 +121,7 @@ async fn bans(client: &Client, room: &str, output: &Output) -> Result<(), Failur
         Ok((page.bans, page.next_cursor))
     };
     let list = BanList {
-        bans: lists::all(None, page).await?,
+        bans: pagination::all(None, page).await?,
         next_cursor: None,
     };
     output.table(&list, &["user", "by", "since", "until", "reason"], || {
@@ -164,7 +164,7 @@ async fn reports(client: &Client, output: &Output) -> Result<(), Failure> {
         Ok((page.reports, page.next_cursor))
     };
     let list = ReportList {
-        reports: lists::all(None, page).await?,
+        reports: pagination::all(None, page).await?,
         next_cursor: None,
     };
     output.table(&list, &["report", "room", "seq", "by", "reason", "text"], || {

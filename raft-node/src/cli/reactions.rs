@@ -5,8 +5,8 @@ use quorate_client::wire::ReactionList;
 use serde_json::json;
 
 use super::exit::Failure;
-use super::lists;
 use super::output::Output;
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate react lobby 17 👍 --as alice
@@ -69,7 +69,7 @@ impl Reactions {
             Ok((page.users, page.next_cursor))
         };
         let list = ReactionList {
-            users: lists::all(None, page).await?,
+            users: pagination::all(None, page).await?,
             next_cursor: None,
             ..first
         };

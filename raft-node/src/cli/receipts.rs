@@ -5,8 +5,8 @@ use quorate_client::wire::{Receipt, ReceiptList};
 use serde_json::json;
 
 use super::exit::Failure;
-use super::lists;
 use super::output::Output;
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate inbox --as alice          show alice's unread counts
@@ -58,7 +58,7 @@ impl Receipts {
             Ok((page.receipts, page.next_cursor))
         };
         let list = ReceiptList {
-            receipts: lists::all(None, page).await?,
+            receipts: pagination::all(None, page).await?,
             next_cursor: None,
         };
         output.table(&list, &["user", "delivered", "read"], || {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::exit::Failure;
 use super::lock::ms;
 use super::output::{Output, escape_json, escape_name};
-use super::{input, lists, parse_time};
+use super::{input, pagination, parse_time};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -147,7 +147,7 @@ impl Record {
                     Ok((page.records, page.next_cursor))
                 };
                 let list = RecordList {
-                    records: lists::all(limit, page).await?,
+                    records: pagination::all(limit, page).await?,
                     next_cursor: None,
                 };
                 let header = ["key", "rev", "expires in ms", "value"];

@@ -4,8 +4,8 @@ use quorate_client::Client;
 use quorate_client::wire::RevisionList;
 
 use super::exit::Failure;
-use super::lists;
 use super::output::Output;
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate revisions lobby 17                        every earlier text, oldest first
@@ -29,7 +29,7 @@ impl Revisions {
             Ok((page.revisions, page.next_cursor))
         };
         let list = RevisionList {
-            revisions: lists::all(self.limit, page).await?,
+            revisions: pagination::all(self.limit, page).await?,
             next_cursor: None,
         };
         output.table(&list, &["rev", "at", "text"], || {

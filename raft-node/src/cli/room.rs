@@ -7,8 +7,8 @@ use quorate_state_machine::names;
 use serde_json::Value;
 
 use super::exit::Failure;
-use super::lists;
 use super::output::Output;
+use super::pagination;
 use super::user::{attributes_row, parse_object, patch};
 
 const EXAMPLES: &str = "Examples:
@@ -170,7 +170,7 @@ impl Room {
                     let page = client.rooms(limit, cursor.as_deref()).await?;
                     Ok((page.rooms, page.next_cursor))
                 };
-                list(lists::all(limit, page).await?, output)
+                list(pagination::all(limit, page).await?, output)
             }
             Room::Find { words } => {
                 let words = words.unwrap_or_default();
@@ -178,7 +178,7 @@ impl Room {
                     let page = client.find_rooms(&words, limit, cursor.as_deref()).await?;
                     Ok((page.rooms, page.next_cursor))
                 };
-                list(lists::all(None, page).await?, output)
+                list(pagination::all(None, page).await?, output)
             }
             Room::Direct { user } => show(&client.direct(&user).await?, output),
             Room::Mute { room, off } => {
@@ -274,7 +274,7 @@ async fn members(client: &Client, room: &str, limit: Option<u32>, output: &Outpu
         Ok((page.members, page.next_cursor))
     };
     let list = MemberList {
-        members: lists::all(limit, page).await?,
+        members: pagination::all(limit, page).await?,
         next_cursor: None,
     };
     output.table(&list, &["user", "role", "joined at", "joined seq"], || {

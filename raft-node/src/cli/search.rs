@@ -7,8 +7,8 @@ use quorate_client::wire::{SearchOrder, SearchPage, SearchQuery, SearchResult};
 
 use super::exit::Failure;
 use super::history::time;
-use super::lists;
 use super::output::{Output, escape_name, escape_text};
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate search green tea --as ada          both words, in the rooms that ada is a member of
@@ -64,7 +64,7 @@ impl Search {
             Ok((page.results, page.next_cursor))
         };
         let found = SearchPage {
-            results: lists::all(Some(self.limit), page).await?,
+            results: pagination::all(Some(self.limit), page).await?,
             complete: complete.into_inner(),
             next_cursor: None,
         };

@@ -5,7 +5,7 @@ use quorate_client::{Client, EventBody, Level, PageFrom, StreamFrom};
 use serde::Serialize;
 
 use super::exit::Failure;
-use super::following::{Outage, until_ctrl_c};
+use super::follow::{Outage, until_ctrl_c};
 use super::history::{line, time};
 use super::output::{Output, escape_text};
 

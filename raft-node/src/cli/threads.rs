@@ -7,8 +7,8 @@ use quorate_client::wire::{ThreadList, ThreadPage};
 
 use super::exit::Failure;
 use super::history::line;
-use super::lists;
 use super::output::{Output, escape_text};
+use super::pagination;
 
 const EXAMPLES: &str = "Examples:
   quorate send lobby 'It is.' --thread 17 --as bob   reply in the thread of message 17
@@ -31,7 +31,7 @@ impl Threads {
             Ok((page.threads, page.next_cursor))
         };
         let list = ThreadList {
-            threads: lists::all(self.limit, page).await?,
+            threads: pagination::all(self.limit, page).await?,
             next_cursor: None,
         };
         output.table(&list, &["seq", "replies", "unread", "by", "text"], || {
@@ -66,7 +66,7 @@ impl Thread {
             thread.get_or_init(|| page.thread);
             Ok((page.messages, page.next_cursor))
         };
-        let messages = lists::all(None, page).await?;
+        let messages = pagination::all(None, page).await?;
         let thread = thread.into_inner().expect("there was at least one page");
         let page = ThreadPage {
             thread,

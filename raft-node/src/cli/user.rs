@@ -8,8 +8,8 @@ use quorate_client::{Client, wire::Attributes};
 use serde_json::Value;
 
 use super::exit::Failure;
-use super::lists;
 use super::output::Output;
+use super::pagination;
 use super::{password, user_export};
 
 const EXAMPLES: &str = "Examples:
@@ -166,7 +166,7 @@ impl User {
                     let page = client.users(limit, cursor.as_deref()).await?;
                     Ok((page.users, page.next_cursor))
                 };
-                let users = lists::all(limit, page).await?;
+                let users = pagination::all(limit, page).await?;
                 let list = UserList {
                     users,
                     next_cursor: None,

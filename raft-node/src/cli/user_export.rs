@@ -13,8 +13,8 @@ use serde_json::Value;
 
 use super::exit::Failure;
 use super::export::{AtomicFile, check_same_room, lines};
-use super::lists;
 use super::output::Output;
+use super::pagination;
 use super::progress::Progress;
 
 /// The largest page size that the API allows.
@@ -71,7 +71,7 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
                 let page = client.all_rooms(limit, cursor.as_deref()).await?;
                 Ok((page.rooms, page.next_cursor))
             };
-            lists::all(None, page).await?
+            pagination::all(None, page).await?
         }
         _ => person.rooms.iter().map(|summary| summary.room.clone()).collect(),
     };
@@ -100,7 +100,7 @@ async fn fetch_user_data(user_client: &Client, user: User) -> Result<UserData, F
         let page = user_client.overview(limit, cursor.as_deref()).await?;
         Ok((page.rooms, page.next_cursor))
     };
-    let rooms = lists::all(None, page).await?;
+    let rooms = pagination::all(None, page).await?;
     let mut data = BTreeMap::new();
     for key in user_client.data_keys().await?.keys {
         let value = user_client.data(&key.key).await?.value;

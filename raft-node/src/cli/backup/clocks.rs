@@ -7,8 +7,8 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use jiff::{SignedDuration, Timestamp};
 use quorate_client::{Client, wire};
 
+use super::destination::Destination;
 use super::folder::newest_taken_at;
-use super::place::Destination;
 use crate::cli::output::Output;
 
 /// The largest difference at which two clocks still count as agreeing.

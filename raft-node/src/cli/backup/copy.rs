@@ -10,9 +10,9 @@ use quorate_client::{Client, Error};
 use tokio::sync::RwLock;
 
 use super::cipher::{Cipher, Encryption};
+use super::destination::Destination;
 use super::folder::{parse_piece, piece_name};
 use super::manifest::sha256;
-use super::place::Destination;
 use crate::cli::exit::Failure;
 use crate::cli::progress::Progress;
 

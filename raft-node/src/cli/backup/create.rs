@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::cipher::{Cipher, Encryption, Key};
 use super::copy::{CopyError, PendingBackup, Source, copy};
+use super::destination::Destination;
 use super::folder::{MANIFEST, UNFINISHED, backup_names, name_after, piece_name};
 use super::manifest::Manifest;
-use super::place::Destination;
 use super::retention::remove_old;
 use super::{DestinationArgs, clocks, format_size, parse_interval, schedule};
 use crate::cli::exit::Failure;

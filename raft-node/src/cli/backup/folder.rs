@@ -8,8 +8,8 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 use super::cipher::{Cipher, Key};
+use super::destination::Destination;
 use super::manifest::{Manifest, sha256, unhex};
-use super::place::Destination;
 use crate::cli::exit::Failure;
 
 pub(super) const MANIFEST: &str = "manifest.json";

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
+use super::destination::Destination;
 use super::folder::{State, in_order, state_of};
 use super::format_size;
-use super::place::Destination;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 

@@ -3,23 +3,22 @@
 //! A backup is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
 //! backup without a manifest is unfinished, and is never treated as complete.
 
-mod answer;
 mod attachments;
 mod authors;
 mod bucket;
-mod check;
 mod cipher;
 mod clocks;
 mod contents;
 mod copy;
 mod create;
+mod destination;
 mod directory;
 mod folder;
 mod interrupt;
 mod list;
 mod manifest;
 mod old_room;
-mod place;
+mod response;
 mod restore;
 mod retention;
 mod retry;
@@ -28,6 +27,7 @@ mod schedule;
 mod settings;
 mod transport;
 mod unschedule;
+mod verify;
 
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -36,7 +36,7 @@ use clap::Subcommand;
 use quorate_client::Client;
 
 use self::cipher::Key;
-use self::place::Destination;
+use self::destination::Destination;
 pub(super) use self::restore::{chown_to_dir_owner, next_steps};
 use super::exit::Failure;
 use super::output::Output;
@@ -78,7 +78,7 @@ pub(crate) enum Backup {
     /// Back up a running cluster. If the backup is interrupted, run the command again to resume it
     Create(create::Create),
     /// Check a backup for damage by reading all of it and verifying its checksums
-    Verify(check::Verify),
+    Verify(verify::Verify),
     /// List the backups in a directory or bucket, oldest first
     List(list::List),
     /// Restore a backup into a data directory for a new cluster, or restore one room into a running cluster

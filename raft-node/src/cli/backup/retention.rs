@@ -5,8 +5,8 @@ use jiff::{SignedDuration, Timestamp};
 use quorate_client::wire;
 
 use super::create::Unfinished;
+use super::destination::Destination;
 use super::folder::{MANIFEST, State, UNFINISHED, in_order, state_of, time_of};
-use super::place::Destination;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 

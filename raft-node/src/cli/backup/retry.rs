@@ -6,7 +6,7 @@ use object_store::Error;
 use object_store::client::{HttpError, HttpErrorKind};
 use quorate_client::secret::redact;
 
-use super::answer::s3_error_message;
+use super::response::s3_error_message;
 use crate::cli::output::Output;
 
 /// The maximum number of attempts per request, unless `AWS_MAX_ATTEMPTS` is set. The pauses between them add up to 65

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::create::BackupCreator;
+use super::destination::is_outage;
 use super::folder::newest_taken_at;
-use super::place::is_outage;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 

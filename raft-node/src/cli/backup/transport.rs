@@ -15,7 +15,7 @@ use object_store::{ClientConfigKey, ClientOptions};
 use reqwest::Certificate;
 use tokio::sync::{Notify, watch};
 
-use super::answer::{self, RequestKind};
+use super::response::{self, RequestKind};
 
 /// The chunk size of uploads. Each chunk that the connection accepts counts as progress.
 const STEP_BYTES: usize = 16 << 10;
@@ -158,7 +158,7 @@ impl HttpService for Transport {
                 }
                 bytes.extend_from_slice(&chunk);
             }
-            let mut answer = HttpResponse::new(answer::check_response(asked, response.status(), bytes)?.into());
+            let mut answer = HttpResponse::new(response::check_response(asked, response.status(), bytes)?.into());
             *answer.status_mut() = response.status();
             *answer.headers_mut() = std::mem::take(response.headers_mut());
             Ok(answer)

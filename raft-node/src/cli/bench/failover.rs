@@ -12,7 +12,7 @@ use tokio::process::Command;
 
 use super::flags::{GeneratorArgs, Rooms, count, parse_rate, seconds};
 use super::progress::{Progress, print_line};
-use super::setting::{RunOutput, Setup, client_failure};
+use super::setup::{RunOutput, Setup, client_failure};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::{Global, parse_time};

@@ -8,7 +8,7 @@ use quorate_bench::{Load, Plan, quorate, run};
 use serde::Serialize;
 
 use super::flags::{GeneratorArgs, Time, count, parse_time_or_zero, seconds};
-use super::setting::{RunOutput, Setup, print_and_check};
+use super::setup::{RunOutput, Setup, print_and_check};
 use super::workload::with_progress;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;

@@ -7,7 +7,7 @@ mod locks;
 mod progress;
 mod reads;
 mod sends;
-mod setting;
+mod setup;
 mod streams;
 mod workload;
 

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::flags::Common;
 use super::reads::ReadArgs;
-use super::setting::client_failure;
+use super::setup::client_failure;
 use super::workload::{RunContext, Workload};
 use crate::cli::exit::Failure;
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::flags::Common;
 use super::progress::Progress;
-use super::setting::{RunOutput, Setup, print_and_check};
+use super::setup::{RunOutput, Setup, print_and_check};
 use super::streams::delivery_lines;
 use crate::cli::Global;
 use crate::cli::exit::Failure;

@@ -6,7 +6,7 @@
 use jiff::ToSpan;
 use jiff::civil::{Date, Time};
 
-use super::stamp::{Day, LineTimestamp};
+use super::timestamp::{Day, LineTimestamp};
 
 /// The time of day that a line shows, in seconds since midnight.
 pub(crate) type TimeOfDay = u32;

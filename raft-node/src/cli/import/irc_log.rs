@@ -9,13 +9,13 @@ use quorate_state_machine::names::ROOT;
 
 use super::clock::{Clock, ClockKind};
 use super::format::Format;
+use super::imported::{ImportedLines, ParsedLine};
 use super::key::FileKey;
 use super::lines::TextLine;
 use super::log_line::{self, LineKind};
 use super::nick::user_name;
 use super::raw_line;
-use super::stamp::{Day, LineTimestamp};
-use super::there::{ImportedLines, ParsedLine};
+use super::timestamp::{Day, LineTimestamp};
 
 /// The maximum number of characters of the first line that are quoted when a file is rejected.
 const SHOWN_CHARS_MAX: usize = 60;

@@ -4,7 +4,7 @@
 //! The formats differ enough to be recognised line by line. So the user does not have to name the program, and a file
 //! may mix several formats.
 
-use super::stamp::{self, BLANKS, LineTimestamp};
+use super::timestamp::{self, BLANKS, LineTimestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Line<'a> {
@@ -37,7 +37,7 @@ pub(crate) fn parse(line: &str) -> Line<'_> {
             kind: LineKind::Event,
         };
     }
-    let Some((stamp, rest)) = stamp::split(line) else {
+    let Some((stamp, rest)) = timestamp::split(line) else {
         let bot = line.strip_prefix("=== ").is_some_and(is_event);
         return Line {
             stamp: LineTimestamp::default(),
@@ -49,7 +49,7 @@ pub(crate) fn parse(line: &str) -> Line<'_> {
         .unwrap_or(LineKind::Unknown);
     if said == LineKind::Unknown
         && let Some(date) = rest.strip_prefix(" --- ")
-        && let dated @ LineTimestamp { day: Some(_), .. } = stamp::parse_ctime(date)
+        && let dated @ LineTimestamp { day: Some(_), .. } = timestamp::parse_ctime(date)
     {
         // eggdrop at midnight: `[00:00] --- Mon Nov  3 2025`
         let clock = stamp.time_of_day;
@@ -82,7 +82,7 @@ fn parse_marker(line: &str) -> Option<LineTimestamp> {
         "**** ENDING LOGGING AT ",
     ];
     let date = MARKS.iter().find_map(|mark| line.strip_prefix(mark))?;
-    Some(stamp::parse_ctime(date))
+    Some(timestamp::parse_ctime(date))
 }
 
 /// Parses WeeChat's format: the date, a nick or symbol, and the text, separated by tabs.

@@ -4,6 +4,7 @@
 mod clock;
 mod encoding;
 mod format;
+mod imported;
 mod irc_log;
 mod jsonl;
 mod key;
@@ -12,9 +13,8 @@ mod log_line;
 mod nick;
 mod raw_line;
 mod run;
-mod stamp;
-mod there;
 mod threads;
+mod timestamp;
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -30,7 +30,7 @@ use encoding::OptionalEncoding;
 use format::{Format, Source};
 use irc_log::IrcLog;
 use jsonl::JsonLines;
-use stamp::iso_date;
+use timestamp::iso_date;
 
 const IRC_HELP: &str = "\
 Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Each line becomes one message:

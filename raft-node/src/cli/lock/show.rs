@@ -4,9 +4,9 @@ use quorate_client::Client;
 use quorate_client::wire::{LockMode, LockStatus, LockStatusList};
 
 use crate::cli::exit::Failure;
-use crate::cli::following::{Outage, until_ctrl_c};
-use crate::cli::lists;
+use crate::cli::follow::{Outage, until_ctrl_c};
 use crate::cli::output::{Output, escape_name};
+use crate::cli::pagination;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Show {
@@ -122,7 +122,7 @@ impl List {
             let page = client.lock_statuses(limit, cursor.as_deref()).await?;
             Ok((page.locks, page.next_cursor))
         };
-        let locks = lists::all(self.limit, page).await?;
+        let locks = pagination::all(self.limit, page).await?;
         let list = LockStatusList {
             locks,
             next_cursor: None,

@@ -12,8 +12,8 @@ use quorate_client::wire::{self, Instance, ServiceList, ServiceQuery, ServiceSum
 use serde_json::json;
 
 use super::exit::Failure;
-use super::lists;
 use super::output::{Output, escape_name};
+use super::pagination;
 use super::record::abridged;
 
 const EXAMPLES: &str = "\
@@ -65,7 +65,7 @@ impl Service {
                     Ok((page.services, page.next_cursor))
                 };
                 let list = ServiceList {
-                    services: lists::all(limit, page).await?,
+                    services: pagination::all(limit, page).await?,
                     next_cursor: None,
                 };
                 let row = |one: &ServiceSummary| {

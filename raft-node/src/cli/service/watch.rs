@@ -9,7 +9,7 @@ use quorate_client::wire::Service;
 use super::formats::{self, Backend, HAPROXY_HEAD, Target};
 use super::{files, shell, show};
 use crate::cli::exit::Failure;
-use crate::cli::following::Outage;
+use crate::cli::follow::Outage;
 use crate::cli::output::Output;
 use crate::cli::printer::Printer;
 use crate::cli::signals::{Signals, signal_exit_code};

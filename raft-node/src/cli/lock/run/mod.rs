@@ -4,12 +4,12 @@
 //! both too. Two more processes of this binary, `child` and `watchdog`, ensure that the command does not outlive `run`
 //! itself.
 
-pub(crate) mod bounds;
 mod child;
 pub(crate) mod clock;
 mod group;
 pub(crate) mod renewals;
-pub(crate) mod tenure;
+pub(crate) mod supervisor;
+pub(crate) mod timing;
 mod watchdog;
 
 use std::ffi::OsString;
@@ -28,9 +28,9 @@ use super::acquire::{LockOptions, explain_refusal};
 use super::parse_wait;
 use crate::cli::exit::Failure;
 use crate::cli::signals::{Signals, signal_exit_code};
-use bounds::{LeaseTiming, TTL_MIN};
 use renewals::{Lease, RESULTS_CAPACITY, Renewer};
-use tenure::{GuardedCommand, Outcome};
+use supervisor::{GuardedCommand, Outcome};
+use timing::{LeaseTiming, TTL_MIN};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -6,8 +6,8 @@ use quorate_client::wire::PutCandidate;
 use quorate_client::{Client, Error, Options};
 use tokio::sync::mpsc;
 
-use super::bounds::{LeaseTiming, RETRY_DELAY};
 use super::clock;
+use super::timing::{LeaseTiming, RETRY_DELAY};
 
 /// The result of one renewal attempt.
 #[derive(Debug)]

@@ -13,10 +13,10 @@ use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
 use nix::unistd::Pid;
 use tokio::sync::mpsc;
 
-use super::bounds::LeaseTiming;
 use super::clock;
 use super::group::{self, Survivors};
 use super::renewals::RenewalResult;
+use super::timing::LeaseTiming;
 use super::watchdog::Watchdog;
 use crate::cli::exit::Failure;
 use crate::cli::signals::Signals;
