@@ -7,11 +7,11 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use quorate_api::address::NODE_ID_MAX;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use serde_json::json;
 
 use self::authority::{Authority, CA_DAYS, CERT_MODE, KEY_MODE, write};
-use super::exit::Failure;
-use super::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -186,13 +186,13 @@ mod tests {
     use std::path::Path;
 
     use quorate_api::tls::{CertificateInfo, certificate_info};
+    use quorate_cli::terminal::output::Format;
     use quorate_client::tls::pem;
     use raft_node::peers::tls::{check_files, host_of};
     use rustls::client::verify_server_name;
     use rustls::server::ParsedCertificate;
 
     use super::*;
-    use crate::cli::output::Format;
 
     fn cert(dir: &Path, renew: bool, nodes: &[&str]) -> Result<(), Failure> {
         let cert = Cert {

@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-
-use super::exit::Failure;
-use super::output::Output;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 
 const EXAMPLES: &str = "Examples:
   quorate man | man -l -

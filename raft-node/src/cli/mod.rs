@@ -1,74 +1,31 @@
-//! The command line, with one file per subcommand. Most are thin layers over `quorate-client`; only [`serve`] starts a
-//! node. Start reading at [`Command`], then [`exit`] (errors and exit codes) and [`output`] (printing).
+//! The parser of the command line, and the commands that need the node's or the API's code. Only [`serve`] starts a
+//! node. The other commands are in `quorate-cli`. Start reading at [`Command`].
 
 mod backup;
-mod bench;
 mod cert;
-mod changes;
-mod consumer;
-mod doctor;
-mod edit;
-mod elect;
-mod exit;
-mod export;
-mod file;
-mod follow;
-mod history;
-mod hook;
-mod import;
-mod inbox;
 #[cfg(target_os = "linux")]
 mod init;
-mod input;
-mod issuers;
-mod lock;
-mod logging;
-mod login;
 mod man;
-mod moderation;
 mod node;
-mod notify;
-mod output;
-mod pagination;
-mod password;
-mod pins;
-mod printer;
-mod progress;
-mod reactions;
-mod receipts;
-mod record;
 mod recover;
-mod redact;
-mod revisions;
-mod room;
-mod root_token;
-mod search;
-mod send;
 mod serve;
-mod service;
-mod sessions;
-mod signals;
-mod status;
-mod tail;
-#[cfg(test)]
-mod testing;
-mod threads;
-mod txn;
-mod user;
-mod user_export;
-mod verify;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use exit::Failure;
-use output::{Format, Output};
-use quorate_client::{Client, Options, Trust, secret};
-use quorate_state_machine::names;
-
-const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:7101,http://127.0.0.1:7102,http://127.0.0.1:7103";
+use quorate_api::new_name;
+use quorate_cli::accounts::{login, notify, sessions, user};
+use quorate_cli::bus::{changes, consumer, elect, hook, lock, record, service, txn};
+use quorate_cli::chat::{
+    edit, export, file, history, inbox, moderation, pins, reactions, receipts, redact, revisions, room, search, send,
+    tail, threads,
+};
+use quorate_cli::cluster::{doctor, status};
+use quorate_cli::global::{Global, block_on, first_token};
+use quorate_cli::terminal::exit::{self, Failure};
+use quorate_cli::terminal::output::{Format, Output};
+use quorate_cli::{bench, import};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -107,48 +64,6 @@ pub(crate) struct Cli {
     global: Global,
     #[command(subcommand)]
     command: Command,
-}
-
-/// Flags that are accepted anywhere on the command line.
-#[derive(Debug, Clone, clap::Args)]
-#[command(next_help_heading = "Global options")]
-pub(crate) struct Global {
-    /// Comma-separated client URLs of the nodes; the first node that responds is used
-    #[arg(long, global = true, env = "QUORATE_ENDPOINTS", value_delimiter = ',', value_name = "URLS",
-          default_value = DEFAULT_ENDPOINTS)]
-    endpoints: Vec<String>,
-    /// Output format: `table` for people, `json` for programs
-    #[arg(long, global = true, env = "QUORATE_OUTPUT", value_enum, default_value_t = Format::Table)]
-    output: Format,
-    /// Act as this user instead of root, the administrator. Only for nodes with `--auth open`, and not with `--token`
-    #[arg(
-        long = "as",
-        id = "acting-user",
-        global = true,
-        env = "QUORATE_AS",
-        value_name = "USER"
-    )]
-    acting: Option<String>,
-    /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms or 1m [default: 30; 5 for
-    /// status and doctor; 120 for import, export and backup; 600 for node add and node replace]
-    #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
-    timeout: Option<Duration>,
-    /// Token to authenticate with: a session token from `quorate login`, or the root (administrator) token
-    #[arg(
-        long,
-        global = true,
-        env = "QUORATE_TOKEN",
-        hide_env_values = true,
-        value_name = "TOKEN"
-    )]
-    token: Option<String>,
-    /// PEM file of the certificate authority (CA) to trust for https, such as the ca.crt from `quorate cert` [default:
-    /// the authorities that this machine trusts]
-    #[arg(long, global = true, env = "QUORATE_CA_FILE", value_name = "FILE")]
-    ca_file: Option<PathBuf>,
-    /// Safely retry a write whose outcome was unknown (exit code 3); use the key from the error message
-    #[arg(long, global = true, value_name = "KEY")]
-    idempotency_key: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -303,7 +218,7 @@ fn definition() -> clap::Command {
 
 fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
     let Cli { mut global, command } = cli;
-    global.token = global.token.map(root_token::first_token);
+    global.token = global.token.map(first_token);
     match command {
         Command::Serve(serve) => serve.run(global.ca_file, output),
         Command::Status(status) => {
@@ -413,14 +328,19 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
                 ));
             }
             // An import runs unattended for a long time, so its time-out must outlast a failover or a restart.
-            block_on(import.run(global.client(Duration::from_secs(120))?, output))
+            block_on(import.run(global.client(Duration::from_secs(120))?, new_name::refusal, output))
         }
         // Export and backup use the same long time-out as import, to outlast a failover or a restart.
         Command::Export(export) => block_on(export.run(global.client(Duration::from_secs(120))?, output)),
         Command::Backup(backup) => block_on(backup.run(global.client(Duration::from_secs(120))?, output)),
         Command::Recover(recover) => block_on(recover.run(output)),
         Command::Cert(cert) => cert.run(output),
-        Command::Bench(bench) => bench.run(global, output),
+        Command::Bench(bench) => {
+            // Every connection needs a file descriptor. If the limit cannot be raised, failed connections are counted
+            // as errors of the run.
+            let _ = raft_node::lifecycle::descriptors::raise();
+            bench.run(global, output)
+        }
         Command::Man(man) => man.run(definition(), output),
         Command::Completions { shell } => {
             let mut script = Vec::new();
@@ -438,88 +358,6 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
 
 /// The default time-out for interactive commands.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
-
-impl Global {
-    /// Refuses `--idempotency-key`. For commands that make many writes, or whose result is different on every run.
-    fn reject_idempotency_key(&self, command: &str) -> Result<(), Failure> {
-        match self.idempotency_key {
-            Some(_) => Err(Failure::Usage(format!("{command} does not accept --idempotency-key"))),
-            None => Ok(()),
-        }
-    }
-
-    /// Loads the authorities from `--ca-file`. Returns `None` if the flag was not given.
-    fn trust(&self) -> Result<Option<Trust>, Failure> {
-        let Some(path) = &self.ca_file else { return Ok(None) };
-        let wrong = |why: &dyn std::fmt::Display| Failure::Usage(format!("--ca-file {}: {why}", path.display()));
-        let pem = secret::read(path).map_err(|why| Failure::Usage(format!("--ca-file: {why}")))?;
-        Trust::only(&pem).map(Some).map_err(|error| wrong(&error))
-    }
-
-    fn client(self, deadline: Duration) -> Result<Client, Failure> {
-        if self.acting.as_deref() == Some(names::ROOT) {
-            return Err(Failure::Usage(
-                "root is the administrator, not a user: omit --as to act as root".into(),
-            ));
-        }
-        if self.endpoints.iter().any(|endpoint| endpoint.contains('@')) {
-            return Err(Failure::Usage(
-                "an endpoint must not contain a user or password: use http://host:port and set QUORATE_TOKEN".into(),
-            ));
-        }
-        if let Some(Err(why)) = self.token.as_deref().map(secret::check_token) {
-            return Err(Failure::Usage(format!("--token or QUORATE_TOKEN: {why}")));
-        }
-        let trust = self.trust()?;
-        let deadline = self.timeout.unwrap_or(deadline);
-        let options = Options {
-            user: self.acting,
-            token: self.token,
-            deadline,
-            ..Options::default()
-        };
-        let client = match trust {
-            Some(trust) => Client::trusting(&self.endpoints, options, &trust)?,
-            None => Client::new(&self.endpoints, options)?,
-        };
-        match &self.idempotency_key {
-            Some(key) => Ok(client.with_key(key)?),
-            None => Ok(client),
-        }
-    }
-}
-
-/// Runs a client command on a single-threaded runtime, which is all that it needs.
-fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(Failure::local)?;
-    runtime.block_on(future)
-}
-
-/// Parses a duration such as `10`, `2.5`, `10s`, `500ms` or `1m`. The default unit is seconds.
-fn parse_time(text: &str) -> Result<Duration, String> {
-    let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
-        Some(at) => text.split_at(at),
-        None => (text, "s"),
-    };
-    let scale = match unit {
-        "ms" => 0.001,
-        "s" => 1.0,
-        "m" => 60.0,
-        _ => return Err("expected a time such as 10, 2.5, 500ms or 1m".into()),
-    };
-    let seconds = number
-        .parse::<f64>()
-        .map_err(|_| "expected a time such as 10, 2.5, 500ms or 1m".to_owned())?
-        * scale;
-    if (0.001..=86_400.0).contains(&seconds) {
-        Ok(Duration::from_secs_f64(seconds))
-    } else {
-        Err("expected a time between 1 ms and a day".into())
-    }
-}
 
 #[cfg(test)]
 mod tests {
@@ -571,17 +409,6 @@ mod tests {
                 matches!(&failure, Failure::Usage(why) if why.contains(cause) && !why.contains("plum")),
                 "{failure:?}"
             );
-        }
-    }
-
-    #[test]
-    fn times_have_a_unit_and_bounds() {
-        assert_eq!(parse_time("10"), Ok(Duration::from_secs(10)));
-        assert_eq!(parse_time("2.5s"), Ok(Duration::from_millis(2500)));
-        assert_eq!(parse_time("500ms"), Ok(Duration::from_millis(500)));
-        assert_eq!(parse_time("1m"), Ok(Duration::from_secs(60)));
-        for text in ["", "0", "-1", "5h", "1.2.3", "s", "90000", "1e3"] {
-            assert!(parse_time(text).is_err(), "{text:?}");
         }
     }
 }

@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use jiff::Timestamp;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_storage::log::LogId;
 use quorate_storage::node_dir::NodeDir;
 use raft_node::lifecycle::recovery::{Survivor, recover};
 use serde::Serialize;
 
 use super::backup::{chown_to_dir_owner, cluster_start_us, next_steps};
-use super::exit::Failure;
-use super::output::Output;
 
 const EXAMPLES: &str = "\
 Use this only when a majority of the nodes is permanently lost. If a majority can still start with

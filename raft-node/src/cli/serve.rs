@@ -2,6 +2,9 @@
 //! (`QUORATE_…`) or a key in a TOML file. Flags override the environment, and the environment overrides the file.
 
 mod check;
+mod issuers;
+mod logging;
+mod root_token;
 
 use std::net::{IpAddr, SocketAddr};
 use std::num::{NonZeroU8, NonZeroUsize};
@@ -11,6 +14,8 @@ use ipnet::IpNet;
 use quorate_api::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
 use quorate_api::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::secret;
 use quorate_state_machine::VERSION_MAX;
 use quorate_storage::state::BLOCK_CACHE_BYTES;
@@ -19,11 +24,9 @@ use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MA
 use raft_node::lifecycle::self_replacement;
 use serde::Deserialize;
 
-use super::exit::Failure;
-use super::issuers::{self, IssuerSettings};
-use super::logging::{self, LogFormat, Logging};
-use super::output::Output;
-use super::root_token;
+use self::issuers::{self, IssuerSettings};
+use self::logging::{self, LogFormat, Logging};
+use self::root_token;
 
 const EXAMPLES: &str = "\
 Example (the first of three nodes; the others differ in id, addresses and directory):

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::progress::Progress;
 use quorate_client::{Client, Upload};
 use quorate_state_machine::files::{File, FileId, unpack};
 use quorate_state_machine::{Fatal, Message};
 
 use super::contents::{self, ExtractTo};
 use super::folder::Folder;
-use crate::cli::exit::Failure;
-use crate::cli::progress::Progress;
 
 #[derive(Debug, Default)]
 pub(super) struct Attachments {

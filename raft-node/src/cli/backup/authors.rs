@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jiff::Timestamp;
+use quorate_cli::terminal::exit::Failure;
 use quorate_client::{Client, wire};
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use quorate_state_machine::{Message, UserId};
 use quorate_storage::state::inspect_checkpoint;
 
 use super::old_room::{created_at_ms, is_same_user};
-use crate::cli::exit::Failure;
 
 /// The maximum number of users that the API accepts in one lookup.
 const USERS_AT_ONCE: usize = 100;

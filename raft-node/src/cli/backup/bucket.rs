@@ -9,12 +9,12 @@ use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
 use object_store::signer::Signer;
 use object_store::{Error, ListResult, ObjectStore, ObjectStoreExt};
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use reqwest::Method;
 
 use super::retry::{is_transient, reason, with_retries};
 use super::settings::Settings;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
 
 pub(super) struct Bucket {
     store: AmazonS3,

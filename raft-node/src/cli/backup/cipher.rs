@@ -6,12 +6,12 @@ use std::path::Path;
 use aead_stream::aead::Payload;
 use aead_stream::{NewStream, StreamBE32, StreamPrimitive};
 use chacha20poly1305::XChaCha20Poly1305;
+use quorate_cli::terminal::exit::Failure;
 use quorate_client::secret;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::manifest::{hex, unhex};
-use crate::cli::exit::Failure;
 
 /// The only supported cipher.
 const CIPHER: &str = "XChaCha20-Poly1305, STREAM-BE32";

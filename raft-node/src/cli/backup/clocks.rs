@@ -5,11 +5,11 @@ use std::time::Duration;
 use futures::future::join_all;
 use jiff::fmt::rfc2822::DateTimeParser;
 use jiff::{SignedDuration, Timestamp};
+use quorate_cli::terminal::output::Output;
 use quorate_client::{Client, wire};
 
 use super::destination::Destination;
 use super::folder::newest_taken_at;
-use crate::cli::output::Output;
 
 /// The largest difference at which two clocks still count as agreeing.
 const SKEW_MAX: SignedDuration = SignedDuration::from_mins(2);

@@ -5,6 +5,8 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use bytes::Bytes;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::progress::Progress;
 use quorate_state_machine::contents::Content;
 use quorate_storage::files::FileDir;
 use raft_node::files::archive::{HEADER_BYTES, parse_header};
@@ -12,8 +14,6 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::folder::Folder;
-use crate::cli::exit::Failure;
-use crate::cli::progress::Progress;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct FileCounts {

@@ -5,6 +5,8 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::progress::Progress;
 use quorate_client::wire::{self, BackupPiece};
 use quorate_client::{Client, Error};
 use tokio::sync::RwLock;
@@ -13,8 +15,6 @@ use super::cipher::{Cipher, Encryption};
 use super::destination::Destination;
 use super::folder::{parse_piece, piece_name};
 use super::manifest::sha256;
-use crate::cli::exit::Failure;
-use crate::cli::progress::Progress;
 
 /// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
 const PIECES_AT_ONCE: usize = 4;

@@ -3,6 +3,9 @@
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::format_size;
 use quorate_client::{Client, Level, wire};
 use raft_node::backup::newest::{NewestBackup, key_of};
 use serde::{Deserialize, Serialize};
@@ -13,9 +16,7 @@ use super::destination::Destination;
 use super::folder::{MANIFEST, UNFINISHED, backup_names, name_after, piece_name};
 use super::manifest::Manifest;
 use super::retention::remove_old;
-use super::{DestinationArgs, clocks, format_size, parse_interval, schedule};
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
+use super::{DestinationArgs, clocks, parse_interval, schedule};
 
 /// The time-out for starting a backup. The node first has to flush its state from memory to disk.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -295,14 +296,14 @@ mod tests {
     use std::path::Path;
     use std::sync::{Arc, OnceLock};
 
+    use quorate_cli::terminal::output::Format;
+    use quorate_cli::testing::{client, refusal, serve};
     use quorate_client::Error;
     use serde_json::json;
 
     use super::super::copy::UNREACHABLE_RETRY_MAX;
     use super::super::test_backup;
     use super::*;
-    use crate::cli::output::Format;
-    use crate::cli::testing::{client, refusal, serve};
 
     /// Starts a mock node 1, which responds to piece requests with this status and code, and refuses to start a new
     /// backup. Node 2 is down.

@@ -1,11 +1,11 @@
 //! The destination of backups: one interface to folders of files in either a directory or a bucket.
 
 use bytes::Bytes;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 
 use super::bucket::Bucket;
 use super::directory::Directory;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
 
 pub(super) enum Destination {
     Directory(Directory),

@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use bytes::Bytes;
-
-use crate::cli::exit::Failure;
+use quorate_cli::terminal::exit::Failure;
 
 /// The suffix of files that are still being written.
 const PART: &str = ".part";

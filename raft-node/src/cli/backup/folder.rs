@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
+use quorate_cli::terminal::exit::Failure;
 
 use super::cipher::{Cipher, Key};
 use super::destination::Destination;
 use super::manifest::{Manifest, sha256, unhex};
-use crate::cli::exit::Failure;
 
 pub(super) const MANIFEST: &str = "manifest.json";
 /// The file with the information needed to resume a backup. It exists while the backup is in progress.

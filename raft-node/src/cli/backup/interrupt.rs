@@ -2,9 +2,8 @@
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use quorate_cli::terminal::exit::Failure;
 use tokio::signal::unix::{SignalKind, signal};
-
-use crate::cli::exit::Failure;
 
 /// The signals that interrupt a command, with their numbers.
 const STOP_SIGNALS: [(u8, SignalKind); 3] = [

@@ -1,12 +1,12 @@
 //! `quorate backup list`: prints the backups in a destination, and the state of each.
 
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::format_size;
 use serde::Serialize;
 
 use super::destination::Destination;
 use super::folder::{State, in_order, state_of};
-use super::format_size;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct List {

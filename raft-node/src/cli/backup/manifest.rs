@@ -2,6 +2,7 @@
 //! JSON. Its last field, `checksum`, is the SHA-256 of the text before it. In an encrypted backup, the field before
 //! that is `mark`, an authentication tag that cannot be computed without the key.
 
+use quorate_cli::terminal::exit::Failure;
 use quorate_client::wire::{self, BackupFile};
 use quorate_state_machine::Position;
 use raft_node::files::archive;
@@ -9,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::cipher::{Cipher, Encryption};
-use crate::cli::exit::Failure;
 
 /// The format version of the manifest and the pieces.
 const VERSION: u32 = 1;

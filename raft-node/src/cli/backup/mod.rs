@@ -33,13 +33,13 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Subcommand;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 
 use self::cipher::Key;
 use self::destination::Destination;
 pub(super) use self::restore::{chown_to_dir_owner, next_steps};
-use super::exit::Failure;
-use super::output::Output;
 
 const EXAMPLES: &str = "\
 PLACE is where the backups are stored: a directory, or s3://BUCKET/PREFIX. For a bucket, set
@@ -157,21 +157,6 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// Formats a size for people, such as `1.5 GiB`.
-pub(super) fn format_size(bytes: u64) -> String {
-    let mut value = bytes as f64;
-    for unit in ["bytes", "KiB", "MiB", "GiB"] {
-        if value < 1024.0 {
-            return match unit {
-                "bytes" => format!("{bytes} bytes"),
-                _ => format!("{value:.1} {unit}"),
-            };
-        }
-        value /= 1024.0;
-    }
-    format!("{value:.1} TiB")
-}
-
 /// Returns a node's description of a backup that it holds, for tests.
 #[cfg(test)]
 fn test_backup(cluster_id: &str) -> quorate_client::wire::Backup {
@@ -191,6 +176,8 @@ fn test_backup(cluster_id: &str) -> quorate_client::wire::Backup {
 
 #[cfg(test)]
 mod tests {
+    use quorate_cli::terminal::output::format_size;
+
     use super::*;
 
     #[test]

@@ -4,6 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::format_size;
+use quorate_cli::terminal::progress::Progress;
 use quorate_client::Client;
 use quorate_state_machine::VERSION_MAX;
 use quorate_storage::files::FileDir;
@@ -15,10 +19,7 @@ use serde::Serialize;
 
 use super::contents::{self, ExtractTo, FileCounts};
 use super::folder::Folder;
-use super::{DestinationArgs, cluster_start_us, format_size, room};
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
-use crate::cli::progress::Progress;
+use super::{DestinationArgs, cluster_start_us, room};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Restore {

@@ -2,13 +2,13 @@
 //! clock.
 
 use jiff::{SignedDuration, Timestamp};
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::wire;
 
 use super::create::Unfinished;
 use super::destination::Destination;
 use super::folder::{MANIFEST, State, UNFINISHED, in_order, state_of, time_of};
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
 
 /// The longest time for which a node holds a backup. An older unfinished backup cannot be resumed.
 const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);
@@ -88,13 +88,13 @@ async fn is_abandoned(place: &Destination, name: &str, newer: &wire::Backup) -> 
 
 #[cfg(test)]
 mod tests {
+    use quorate_cli::terminal::output::Format;
     use tempfile::TempDir;
 
     use super::super::folder::backup_names;
     use super::super::manifest::Manifest;
     use super::super::test_backup;
     use super::*;
-    use crate::cli::output::Format;
 
     struct Backups {
         tmp: TempDir,

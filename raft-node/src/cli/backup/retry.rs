@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use object_store::Error;
 use object_store::client::{HttpError, HttpErrorKind};
+use quorate_cli::terminal::output::Output;
 use quorate_client::secret::redact;
 
 use super::response::s3_error_message;
-use crate::cli::output::Output;
 
 /// The maximum number of attempts per request, unless `AWS_MAX_ATTEMPTS` is set. The pauses between them add up to 65
 /// to 132 s.
@@ -48,6 +48,7 @@ pub(super) async fn with_retries<T, F: Future<Output = Result<T, Error>>>(
 /// error kinds.
 pub(super) fn is_transient(error: &Error) -> bool {
     use HttpErrorKind::{Connect, Interrupted, Request, Timeout};
+    use quorate_cli::terminal::output::Format;
     matches!(kind(error), Some(Connect | Interrupted | Request | Timeout))
 }
 
@@ -73,7 +74,6 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::cli::output::Format;
 
     #[tokio::test(start_paused = true)]
     async fn a_request_is_repeated_within_the_bounds_of_the_manual() {

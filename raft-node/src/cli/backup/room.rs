@@ -7,6 +7,10 @@ use std::path::Path;
 
 use anyhow::Context;
 use jiff::Timestamp;
+use quorate_api::new_name;
+use quorate_cli::import;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
@@ -20,9 +24,6 @@ use super::folder::Folder;
 use super::interrupt::or_interrupted;
 use super::old_room::{OldMember, OldRoom, write_pages};
 use super::restore::unpack;
-use crate::cli::exit::Failure;
-use crate::cli::import;
-use crate::cli::output::{Output, escape_text};
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
 /// it created.
@@ -69,7 +70,7 @@ pub(super) async fn restore(
         target.create_room(&old.room).await?;
         let left_out = target.add_members(&old.members).await?;
         // The import prints its summary last. Finish the room even if printing fails.
-        let printed = match import::jsonl(client, &lines, target.name, output).await {
+        let printed = match import::jsonl(client, &lines, target.name, new_name::refusal, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };

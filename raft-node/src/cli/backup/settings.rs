@@ -11,12 +11,12 @@ use std::time::Duration;
 use jiff::{Span, SpanRelativeTo};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
 use object_store::{ClientConfigKey, RetryConfig};
+use quorate_cli::terminal::exit::Failure;
 use quorate_client::{Trust, secret};
 use reqwest::{Certificate, Url};
 
 use super::retry::ATTEMPTS;
 use super::transport::Connector;
-use crate::cli::exit::Failure;
 
 /// How long a request may make no progress before it fails, unless `AWS_TIMEOUT` is set.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);

@@ -1,9 +1,8 @@
 //! `quorate backup unschedule`: tells the cluster to stop expecting backups in a destination.
 
+use quorate_cli::terminal::exit::Failure;
 use quorate_client::Client;
 use raft_node::backup::newest::key_of;
-
-use crate::cli::exit::Failure;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Unschedule {

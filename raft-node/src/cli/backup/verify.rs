@@ -1,14 +1,15 @@
 //! `quorate backup verify`: reads a whole backup and checks its digests.
 
 use futures::{StreamExt, TryStreamExt, stream};
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::format_size;
+use quorate_cli::terminal::progress::Progress;
 use serde::Serialize;
 
+use super::DestinationArgs;
 use super::contents::{self, ExtractTo, FileCounts};
 use super::folder::Folder;
-use super::{DestinationArgs, format_size};
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
-use crate::cli::progress::Progress;
 
 const PIECES_AT_ONCE: usize = 4;
 

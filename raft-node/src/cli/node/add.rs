@@ -6,8 +6,8 @@ use quorate_client::Client;
 
 use super::join::Join;
 use super::parse_id;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 
 const EXAMPLES: &str = "\
 Start the new node with --join and the URL of an existing node, then add it:

@@ -6,13 +6,13 @@
 use std::time::{Duration, Instant};
 
 use quorate_api::address;
+use quorate_cli::cluster::nodes::describe_change;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::wire::{Change, ChangeKind, ChangeStep, NewNode};
 use quorate_client::{Client, Error};
 
-use super::change::describe_change;
 use super::progress::Progress;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
 
 /// The default time to wait. It is long, because the new node may need a whole snapshot.
 const TIMEOUT: Duration = Duration::from_secs(600);

@@ -1,9 +1,7 @@
 //! `quorate node …`: manages the cluster's membership and leadership, with one file per subcommand.
 
 mod add;
-mod change;
 mod join;
-mod list;
 mod progress;
 mod remove;
 mod replace;
@@ -13,13 +11,10 @@ mod transfer;
 use std::time::Duration;
 
 use clap::Subcommand;
+use quorate_cli::cluster::nodes;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
-
-pub(crate) use change::describe_change;
-pub(crate) use list::table;
-
-use super::exit::Failure;
-use super::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -53,7 +48,7 @@ impl Node {
     /// Runs the subcommand. `timeout` is the value of `--timeout`; `add` and `replace` have their own, longer default.
     pub(crate) async fn run(self, client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
         match self {
-            Node::List => list::run(&client, output).await,
+            Node::List => nodes::list(&client, output).await,
             Node::Add(add) => add.run(&client, timeout, output).await,
             Node::Replace(replace) => replace.run(&client, timeout, output).await,
             Node::Remove(remove) => remove.run(&client, output).await,

@@ -5,8 +5,7 @@ use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
-
-use crate::cli::output::{Format, escape_text};
+use quorate_cli::terminal::output::{Format, escape_text};
 
 /// The minimum time between two progress lines when standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(3);

@@ -6,8 +6,8 @@ use quorate_client::Client;
 
 use super::join::Join;
 use super::parse_id;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 
 const EXAMPLES: &str = "\
 To replace a node that has lost its disk, start a node with a new id and an empty data directory:

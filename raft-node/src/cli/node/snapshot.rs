@@ -1,12 +1,12 @@
 //! `quorate node snapshot`: makes nodes take a snapshot and delete the log entries that it covers.
 
 use futures::future::join_all;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::{Client, Error};
 use serde::Serialize;
 
 use super::parse_id;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:

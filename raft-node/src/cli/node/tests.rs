@@ -6,14 +6,14 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::{Format, Output};
+use quorate_cli::testing::{self, FakeResponse, refusal};
 use quorate_client::wire::{Change, ChangeStep, NewNode};
 use serde_json::{Value, json};
 
 use super::join;
 use super::progress::Progress;
-use crate::cli::exit::Failure;
-use crate::cli::output::{Format, Output};
-use crate::cli::testing::{self, FakeResponse, refusal};
 use crate::cli::{Cli, Command};
 
 /// The requests received so far, and the queued responses. The last response of each queue is repeated.

@@ -4,8 +4,8 @@ use quorate_client::Client;
 use quorate_client::wire::NewLeader;
 
 use super::parse_id;
-use crate::cli::exit::Failure;
-use crate::cli::output::Output;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -5,12 +5,11 @@ mod addresses;
 mod certificates;
 mod files;
 
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::secret::redact;
 use raft_node::config::Config;
 use serde::Serialize;
-
-use crate::cli::exit::Failure;
-use crate::cli::output::{Output, escape_text};
 
 /// The results of the check. Each text names the setting, the problem, and how to fix it.
 #[derive(Debug, Default, Serialize)]

@@ -1,0 +1,50 @@
+//! `quorate login` and `quorate logout`.
+
+use quorate_client::wire::NewSession;
+use quorate_client::{Client, Error};
+
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+use crate::terminal::password;
+
+const EXAMPLES: &str = "Examples:
+  export QUORATE_TOKEN=$(quorate login alice)
+  quorate login alice --device laptop --output json <password.txt
+
+On a terminal, the command prompts for the password. Otherwise it reads one line from standard input.
+The token is valid on every node until it expires, you run `quorate logout`, or the password changes.";
+
+pub const LOGOUT_EXAMPLES: &str = "Example:
+  quorate logout --token \"$QUORATE_TOKEN\"
+
+Afterwards every node refuses the token, and streams that were opened with it are closed.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Login {
+    user: String,
+    /// Label for the session, such as laptop; shown by `quorate session list`
+    #[arg(long)]
+    device: Option<String>,
+}
+
+impl Login {
+    /// Signs in and prints the token, or the whole response with `--output json`.
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let password = password::read()?;
+        let sign_in = async |password| {
+            let (user, device) = (self.user.clone(), self.device.clone());
+            client.sign_in(&NewSession { user, password, device }).await
+        };
+        let session = match (sign_in(password.text).await, password.with_bom) {
+            (Err(Error::Refused(problem)), Some(with_mark)) if problem.status == 401 => sign_in(with_mark).await?,
+            (session, _) => session?,
+        };
+        output.value(&session, || session.token.clone())
+    }
+}
+
+pub async fn logout(client: Client, output: &Output) -> Result<(), Failure> {
+    client.sign_out().await?;
+    output.value(&serde_json::json!({ "signed_out": true }), || "signed out".to_owned())
+}

@@ -1,0 +1,164 @@
+//! `quorate user export NAME`: exports everything that is stored about one user.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use quorate_client::wire::{
+    Blocked, Identity, NotificationSettings, OpenSession, PushDevice, Room, SessionInfo, Summary, User, UserRole,
+};
+use quorate_client::{Client, Level, PageFrom};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::chat::export::{AtomicFile, check_same_room, lines};
+use crate::pagination;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+use crate::terminal::progress::Progress;
+
+/// The largest page size that the API allows.
+const PAGE: u32 = 500;
+/// The device label of the temporary session that an admin opens to read the user's private data.
+const SESSION: &str = "quorate user export";
+
+/// The content of `user.json`.
+#[derive(Debug, Serialize)]
+struct UserData {
+    user: User,
+    rooms: Vec<Summary>,
+    /// The key-value data that the user's apps have stored.
+    data: BTreeMap<String, Value>,
+    blocked: Vec<Blocked>,
+    devices: Vec<PushDevice>,
+    notifications: NotificationSettings,
+    sessions: Vec<SessionInfo>,
+    /// The external identities with which the user can sign in.
+    identities: Vec<Identity>,
+}
+
+#[derive(Debug, Serialize)]
+struct ExportSummary {
+    user: String,
+    dir: String,
+    rooms: usize,
+    messages: u64,
+}
+
+pub(crate) async fn run(client: Client, name: &str, dir: &Path, output: &Output) -> Result<(), Failure> {
+    let (me, user) = (client.me().await?, client.user(name).await?);
+    let messages_dir = dir.join("messages");
+    std::fs::create_dir_all(&messages_dir)
+        .map_err(|error| Failure::Usage(format!("failed to create {}: {error}", messages_dir.display())))?;
+    let person = match me.id == user.id {
+        true => fetch_user_data(&client, user).await?,
+        false => {
+            let session = OpenSession {
+                device: Some(SESSION.to_owned()),
+                ..OpenSession::default()
+            };
+            let session = client.open_session(&user.user, &session).await?;
+            let user_client = client.with_token(Some(&session.token))?;
+            let person = fetch_user_data(&user_client, user).await;
+            user_client.sign_out().await?;
+            person?
+        }
+    };
+    // An admin searches all rooms, which also finds messages in rooms that the user has left.
+    let rooms: Vec<Room> = match me.role {
+        UserRole::Admin => {
+            let page = async |limit, cursor: Option<String>| {
+                let page = client.all_rooms(limit, cursor.as_deref()).await?;
+                Ok((page.rooms, page.next_cursor))
+            };
+            pagination::all(None, page).await?
+        }
+        _ => person.rooms.iter().map(|summary| summary.room.clone()).collect(),
+    };
+    let mut messages = 0;
+    for room in &rooms {
+        messages += write_messages(&client, room, person.user.id, &messages_dir).await?;
+    }
+    write_person(&dir.join("user.json"), &person)?;
+    let written = ExportSummary {
+        user: person.user.user,
+        dir: dir.display().to_string(),
+        rooms: rooms.len(),
+        messages,
+    };
+    output.value(&written, || {
+        format!(
+            "{} messages of {} written to {}",
+            written.messages, written.user, written.dir
+        )
+    })
+}
+
+/// Fetches the user's private data. The client must be authenticated as that user.
+async fn fetch_user_data(user_client: &Client, user: User) -> Result<UserData, Failure> {
+    let page = async |limit, cursor: Option<String>| {
+        let page = user_client.overview(limit, cursor.as_deref()).await?;
+        Ok((page.rooms, page.next_cursor))
+    };
+    let rooms = pagination::all(None, page).await?;
+    let mut data = BTreeMap::new();
+    for key in user_client.data_keys().await?.keys {
+        let value = user_client.data(&key.key).await?.value;
+        data.insert(key.key, value);
+    }
+    let sessions = user_client.sessions(None).await?.sessions.into_iter();
+    let identities = user_client.identities(&user.user).await?.identities;
+    Ok(UserData {
+        user,
+        rooms,
+        data,
+        blocked: user_client.blocked().await?.blocked,
+        devices: user_client.devices().await?.devices,
+        notifications: user_client.notification_settings().await?,
+        sessions: sessions
+            .filter(|session| session.device.as_deref() != Some(SESSION))
+            .collect(),
+        identities,
+    })
+}
+
+fn write_person(path: &Path, person: &UserData) -> Result<(), Failure> {
+    let mut target = AtomicFile::create(path)?;
+    let mut text = serde_json::to_vec_pretty(person)
+        .context("failed to encode user.json")
+        .map_err(Failure::Local)?;
+    text.push(b'\n');
+    target.write(&text)?;
+    target.finish()
+}
+
+/// Writes the user's messages in one room in the format of `quorate export`, and returns their number. Creates no file
+/// if there are none.
+async fn write_messages(client: &Client, room: &Room, sender: u64, dir: &Path) -> Result<u64, Failure> {
+    let path: PathBuf = dir.join(format!("{}.jsonl", room.room));
+    let mut target: Option<AtomicFile> = None;
+    let mut progress = Progress::new(&room.room, room.last_seq, 0);
+    let (mut written, mut last) = (0, 0);
+    while last < room.last_seq {
+        let from = PageFrom::After(last);
+        let page = client.history(&room.room, &from, PAGE, Level::Linearizable).await?;
+        let Some(newest) = page.messages.last() else { break };
+        last = newest.seq;
+        let own_messages = page.messages.iter().filter(|message| message.sender_id == Some(sender));
+        let (count, text) = lines(own_messages);
+        if count > 0 {
+            let target = match &mut target {
+                Some(target) => target,
+                None => target.insert(AtomicFile::create(&path)?),
+            };
+            target.write(&text)?;
+            written += count;
+        }
+        progress.set_position(last);
+    }
+    if let Some(target) = target {
+        check_same_room(client, room).await?;
+        target.finish()?;
+    }
+    Ok(written)
+}

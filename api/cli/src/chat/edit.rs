@@ -1,0 +1,32 @@
+//! `quorate edit ROOM SEQ TEXT`: replaces the text of a message.
+
+use quorate_client::Client;
+
+use super::history::line;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate edit lobby 17 'hello, everyone' --as alice
+  quorate edit lobby 17 --as alice -- '-text that begins with a hyphen'
+  quorate revisions lobby 17    show the message's earlier texts
+
+Only the sender and admins can edit a message.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Edit {
+    /// The room that contains the message
+    room: String,
+    /// The message's number in the room, as shown by `quorate history`
+    seq: u64,
+    /// The new text
+    text: String,
+}
+
+impl Edit {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let message = client.edit(&self.room, self.seq, &self.text).await?;
+        output.value(&message, || line(&message))
+    }
+}

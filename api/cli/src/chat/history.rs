@@ -1,0 +1,146 @@
+//! `quorate history ROOM`: prints a page of a room's messages.
+
+use clap::ValueEnum;
+use quorate_client::wire::Message;
+use quorate_client::{Client, PageFrom};
+
+use super::file;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Output, escape_name, escape_text};
+
+const EXAMPLES: &str = "Examples:
+  quorate history lobby                            the newest page
+  quorate history lobby --after 100 --limit 20     the 20 messages that follow message 100
+  quorate history lobby --at 2004-11-15T12:30:00Z  the messages from that time on
+  quorate history lobby --around 17 --limit 1      only message 17 (for edits: quorate revisions)
+  quorate history lobby --level local --endpoints http://127.0.0.1:7102";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+#[command(group = clap::ArgGroup::new("position").multiple(false))]
+pub struct History {
+    /// The room to read
+    room: String,
+    /// The maximum number of messages to show, from 1 to 500
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=500))]
+    limit: u32,
+    /// Show the messages after this message number (seq)
+    #[arg(long, value_name = "SEQ", group = "position")]
+    after: Option<u64>,
+    /// Show the messages before this message number (seq)
+    #[arg(long, value_name = "SEQ", group = "position")]
+    before: Option<u64>,
+    /// Show the messages around this message number (seq)
+    #[arg(long, value_name = "SEQ", group = "position")]
+    around: Option<u64>,
+    /// Show the messages from this time on, such as 2004-11-15T12:30:00Z (RFC 3339)
+    #[arg(long, value_name = "TIME", group = "position")]
+    at: Option<String>,
+    /// The read consistency. linearizable: sees every acknowledged write; local: reads one node's data, which may be
+    /// stale
+    #[arg(long, value_enum, default_value_t = Level::Linearizable)]
+    level: Level,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum Level {
+    Linearizable,
+    Local,
+}
+
+impl History {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let from = match (self.after, self.before, self.around, self.at) {
+            (Some(seq), ..) => PageFrom::After(seq),
+            (_, Some(seq), ..) => PageFrom::Before(seq),
+            (_, _, Some(seq), _) => PageFrom::Around(seq),
+            (_, _, _, Some(time)) => PageFrom::At(time),
+            _ => PageFrom::Newest,
+        };
+        let level = match self.level {
+            Level::Linearizable => quorate_client::Level::Linearizable,
+            Level::Local => quorate_client::Level::Local,
+        };
+        let page = client.history(&self.room, &from, self.limit, level).await?;
+        output.value(&page, || page.messages.iter().map(line).collect::<Vec<_>>().join("\n"))
+    }
+}
+
+/// Formats a message as one line, in the style of a chat log.
+pub(crate) fn line(message: &Message) -> String {
+    let sender = escape_name(&message.sender);
+    let text = match &message.text {
+        Some(text) => escape_text(text),
+        None => "(redacted)".to_owned(),
+    };
+    let said = match message.kind.as_str() {
+        "text" => format!("<{sender}> {text}"),
+        "action" => format!("* {sender} {text}"),
+        "system" => format!("-- {text}"),
+        kind => format!("<{sender}> [{}] {text}", escape_text(kind)),
+    };
+    let reply = match (message.thread, message.reply_to) {
+        (Some(thread), _) => format!("(in {thread}) "),
+        (None, Some(seq)) => format!("(re {seq}) "),
+        (None, None) => String::new(),
+    };
+    // Earlier edits of a redacted message are irrelevant.
+    let edited = if message.edited_at.is_some() && message.text.is_some() {
+        " (edited)"
+    } else {
+        ""
+    };
+    let files: String = message.files.iter().map(file::label).collect();
+    format!(
+        "{:>6}  {}  {reply}{said}{files}{edited}",
+        message.seq,
+        time(&message.sent_at)
+    )
+}
+
+/// Shortens an RFC 3339 time to whole seconds, for readability.
+pub(crate) fn time(time: &str) -> String {
+    time.get(..19).unwrap_or(time).replace('T', " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_is_one_line_whatever_it_says() {
+        let mut message = Message {
+            room: "r".into(),
+            seq: 7,
+            rev: 9,
+            sender: "alice".into(),
+            sender_id: Some(1),
+            sent_at: "2026-01-02T03:04:05.678Z".into(),
+            kind: "text".into(),
+            text: Some("a\n\u{1b}b".into()),
+            client_id: None,
+            reply_to: Some(3),
+            thread: None,
+            mentions: None,
+            files: Vec::new(),
+            count: 7,
+            edited_at: None,
+            redacted_at: None,
+            attributes: None,
+        };
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  (re 3) <alice> a⏎\\u{1b}b");
+        message.kind = "action".into();
+        message.thread = Some(2);
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  (in 2) * alice a⏎\\u{1b}b");
+        (message.reply_to, message.thread) = (None, None);
+        message.text = Some("waves".into());
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  * alice waves");
+        message.kind = "system".into();
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves");
+        message.edited_at = Some("2026-01-02T03:05:05.678Z".into());
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves (edited)");
+        message.kind = "text".into();
+        message.text = None;
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  <alice> (redacted)");
+    }
+}

@@ -1,0 +1,18 @@
+//! The commands for rooms and their messages, including files, search and moderation.
+
+pub mod edit;
+pub mod export;
+pub mod file;
+pub mod history;
+pub mod inbox;
+pub mod moderation;
+pub mod pins;
+pub mod reactions;
+pub mod receipts;
+pub mod redact;
+pub mod revisions;
+pub mod room;
+pub mod search;
+pub mod send;
+pub mod tail;
+pub mod threads;

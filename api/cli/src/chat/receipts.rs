@@ -1,0 +1,70 @@
+//! `quorate read` and `receipts`: sets and shows read receipts.
+
+use quorate_client::Client;
+use quorate_client::wire::{Receipt, ReceiptList};
+use serde_json::json;
+
+use crate::pagination;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate inbox --as alice          show alice's unread counts
+  quorate read lobby --as alice     mark all messages as read
+  quorate read lobby 17 --as alice  mark messages up to 17 as read
+  quorate receipts lobby            show how far each member has read
+
+Messages cannot be marked as unread again. Sending a message also marks the room as read up to that message.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Read {
+    room: String,
+    /// Sequence number of the last message to mark as read [default: the newest message]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    seq: Option<u64>,
+}
+
+impl Read {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let Self { room, seq } = self;
+        let read = match seq {
+            Some(seq) => seq,
+            None => client.room(&room).await?.last_seq,
+        };
+        if read > 0 {
+            let receipt = Receipt {
+                read: Some(read),
+                delivered: None,
+            };
+            client.put_receipt(&room, receipt).await?;
+        }
+        output.value(&json!({ "room": room, "read": read }), || {
+            format!("{room} is read up to message {read}")
+        })
+    }
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Receipts {
+    room: String,
+}
+
+impl Receipts {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let page = async |limit, cursor: Option<String>| {
+            let page = client.receipts(&self.room, limit, cursor.as_deref()).await?;
+            Ok((page.receipts, page.next_cursor))
+        };
+        let list = ReceiptList {
+            receipts: pagination::all(None, page).await?,
+            next_cursor: None,
+        };
+        output.table(&list, &["user", "delivered", "read"], || {
+            let rows = list.receipts.iter();
+            rows.map(|one| vec![one.user.clone(), one.delivered.to_string(), one.read.to_string()])
+                .collect()
+        })
+    }
+}

@@ -1,0 +1,368 @@
+//! `quorate room …`: manages rooms and their members.
+
+use clap::{Subcommand, ValueEnum};
+use quorate_client::Client;
+use quorate_client::wire::{self, Attributes, MemberList, NewRoom, RoomList};
+use quorate_state_machine::names;
+use serde_json::Value;
+
+use crate::accounts::user::{attributes_row, parse_object, patch};
+use crate::pagination;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate room create lobby
+  quorate room create ops --kind group --member bob --as alice
+  quorate room join lobby --as alice
+  quorate room add ops carol --role moderator
+  quorate room members ops
+  quorate room update lobby --keep-days 90
+  quorate room direct bob --as alice";
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Room {
+    /// Create a room
+    Create {
+        room: String,
+        /// Who may read and send: every user (public), only members (group), or exactly two members (direct)
+        #[arg(long, value_enum, default_value_t = Kind::Public)]
+        kind: Kind,
+        /// Title to display for the room
+        #[arg(long)]
+        title: Option<String>,
+        /// Add this user as an initial member; may be repeated
+        #[arg(long = "member", value_name = "USER")]
+        members: Vec<String>,
+        /// Custom attributes, as a JSON object
+        #[arg(long, value_name = "JSON", value_parser = parse_object)]
+        attributes: Option<Attributes>,
+    },
+    /// Show a room
+    Show { room: String },
+    /// List your rooms by name; as root, list all rooms
+    List {
+        /// Maximum number of rooms to list [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// List rooms that anybody may join
+    Find {
+        /// List only rooms whose name or title contains this text
+        words: Option<String>,
+    },
+    /// Show your direct-message room with a user, and create it if it does not exist
+    Direct { user: String },
+    /// Turn off your notifications from a room; needs --as or a user's token
+    Mute {
+        room: String,
+        /// Unmute the room
+        #[arg(long)]
+        off: bool,
+    },
+    /// Change a room's settings; settings that you do not give are unchanged
+    Update {
+        room: String,
+        /// New title
+        #[arg(long, conflicts_with = "no_title")]
+        title: Option<String>,
+        /// Remove the title
+        #[arg(long)]
+        no_title: bool,
+        /// JSON object to merge into the room's attributes; a null value removes that key
+        #[arg(long, value_name = "JSON", value_parser = parse_object)]
+        attributes: Option<Attributes>,
+        /// Who may join the room: any user (open), or only invited users (invite)
+        #[arg(long, value_enum)]
+        join: Option<Join>,
+        /// Keep only the newest N messages, and delete older ones
+        #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+        keep_messages: Option<u64>,
+        /// Delete messages that are older than this number of days
+        #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u64).range(1..=36_500))]
+        keep_days: Option<u64>,
+        /// Remove both retention limits, and keep all messages from now on
+        #[arg(long, conflicts_with_all = ["keep_messages", "keep_days"])]
+        keep_all: bool,
+    },
+    /// Delete a room and its messages
+    Delete { room: String },
+    /// List a room's members
+    Members {
+        room: String,
+        /// Maximum number of members to list [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// Join a room; needs --as or a user's token
+    Join { room: String },
+    /// Leave a room; needs --as or a user's token
+    Leave { room: String },
+    /// Add a member, or change a member's role
+    Add {
+        room: String,
+        user: String,
+        /// Role of the user in the room [default for a new member: member]
+        #[arg(long, value_enum)]
+        role: Option<Role>,
+    },
+    /// Remove a member
+    Remove { room: String, user: String },
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum Kind {
+    Public,
+    Group,
+    Direct,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum Role {
+    Owner,
+    Moderator,
+    Member,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum Join {
+    Open,
+    Invite,
+}
+
+/// The caller on whose behalf `room join` and `room leave` act.
+#[derive(Debug)]
+pub enum Caller {
+    User(String),
+    /// The token's user, whose name must be fetched from the cluster.
+    HasToken,
+    Root,
+}
+
+impl Room {
+    pub async fn run(self, client: Client, who: Caller, output: &Output) -> Result<(), Failure> {
+        let acting = async || match who {
+            Caller::User(user) => Ok(user),
+            Caller::HasToken => current_user(&client).await,
+            Caller::Root => Err(root_is_not_a_member()),
+        };
+        match self {
+            Room::Create {
+                room,
+                kind,
+                title,
+                members,
+                attributes,
+            } => {
+                let new = NewRoom {
+                    room,
+                    kind: kind.into(),
+                    title,
+                    members,
+                    attributes,
+                };
+                show(&client.create_room(&new).await?, output)
+            }
+            Room::Show { room } => show(&client.room(&room).await?, output),
+            Room::List { limit } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.rooms(limit, cursor.as_deref()).await?;
+                    Ok((page.rooms, page.next_cursor))
+                };
+                list(pagination::all(limit, page).await?, output)
+            }
+            Room::Find { words } => {
+                let words = words.unwrap_or_default();
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.find_rooms(&words, limit, cursor.as_deref()).await?;
+                    Ok((page.rooms, page.next_cursor))
+                };
+                list(pagination::all(None, page).await?, output)
+            }
+            Room::Direct { user } => show(&client.direct(&user).await?, output),
+            Room::Mute { room, off } => {
+                client.mute(&room, !off).await?;
+                output.value(&serde_json::json!({ "room": room, "muted": !off }), || {
+                    format!("{room} is {}", if off { "heard again" } else { "muted" })
+                })
+            }
+            Room::Update {
+                room,
+                title,
+                no_title,
+                attributes,
+                join,
+                keep_messages,
+                keep_days,
+                keep_all,
+            } => {
+                const DAY_MS: u64 = 86_400_000;
+                let mut retention = serde_json::Map::new();
+                retention.extend(keep_messages.map(|messages| ("messages".to_owned(), messages.into())));
+                retention.extend(keep_days.map(|days| ("age_ms".to_owned(), (days * DAY_MS).into())));
+                let retention = match (keep_all, retention.is_empty()) {
+                    (true, _) => Some(Value::Null),
+                    (false, true) => None,
+                    (false, false) => Some(retention.into()),
+                };
+                let patch = patch([
+                    (
+                        "title",
+                        if no_title {
+                            Some(Value::Null)
+                        } else {
+                            title.map(Value::from)
+                        },
+                    ),
+                    ("attributes", attributes.map(Value::from)),
+                    ("join", join.map(|join| format!("{join:?}").to_lowercase().into())),
+                    ("retention", retention),
+                ])?;
+                show(&client.update_room(&room, &patch).await?, output)
+            }
+            Room::Delete { room } => {
+                client.delete_room(&room).await?;
+                output.value(&serde_json::json!({ "deleted": room }), || {
+                    format!("room {room} deleted")
+                })
+            }
+            Room::Members { room, limit } => members(&client, &room, limit, output).await,
+            Room::Join { room } => put(&client, &room, &acting().await?, None, output).await,
+            Room::Leave { room } => remove(&client, &room, &acting().await?, output).await,
+            Room::Add { room, user, role } => put(&client, &room, &user, role, output).await,
+            Room::Remove { room, user } => remove(&client, &room, &user, output).await,
+        }
+    }
+}
+
+/// Returns the name of the token's user. Fails for root, which cannot be a member.
+async fn current_user(client: &Client) -> Result<String, Failure> {
+    match client.me().await?.user {
+        user if user == names::ROOT => Err(root_is_not_a_member()),
+        user => Ok(user),
+    }
+}
+
+fn root_is_not_a_member() -> Failure {
+    Failure::Usage("root cannot be a room member: act as a user, with --as USER or a user's --token".into())
+}
+
+fn list(rooms: Vec<wire::Room>, output: &Output) -> Result<(), Failure> {
+    let list = RoomList {
+        rooms,
+        next_cursor: None,
+    };
+    output.table(&list, &["room", "kind", "members", "messages", "title"], || {
+        let row = |room: &wire::Room| {
+            let title = room.title.clone().unwrap_or_default();
+            vec![
+                room.room.clone(),
+                kind(room.kind),
+                room.member_count.to_string(),
+                room.last_seq.to_string(),
+                title,
+            ]
+        };
+        list.rooms.iter().map(row).collect()
+    })
+}
+
+async fn members(client: &Client, room: &str, limit: Option<u32>, output: &Output) -> Result<(), Failure> {
+    let page = async |limit, cursor: Option<String>| {
+        let page = client.members(room, limit, cursor.as_deref()).await?;
+        Ok((page.members, page.next_cursor))
+    };
+    let list = MemberList {
+        members: pagination::all(limit, page).await?,
+        next_cursor: None,
+    };
+    output.table(&list, &["user", "role", "joined at", "joined seq"], || {
+        let row = |member: &wire::Member| {
+            vec![
+                member.user.clone(),
+                role(member.role),
+                member.joined_at.clone(),
+                member.joined_seq.to_string(),
+            ]
+        };
+        list.members.iter().map(row).collect()
+    })
+}
+
+async fn put(client: &Client, room: &str, user: &str, as_role: Option<Role>, output: &Output) -> Result<(), Failure> {
+    let member = client.put_member(room, user, as_role.map(wire::Role::from)).await?;
+    output.value(&member, || format!("{user} is {} of {room}", role(member.role)))
+}
+
+async fn remove(client: &Client, room: &str, user: &str, output: &Output) -> Result<(), Failure> {
+    client.remove_member(room, user).await?;
+    output.value(&serde_json::json!({ "room": room, "removed": user }), || {
+        format!("{user} is no member of {room} now")
+    })
+}
+
+fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
+    output.table(room, &[], || {
+        let mut rows = vec![
+            vec!["room".into(), room.room.clone()],
+            vec!["id".into(), room.id.to_string()],
+            vec!["kind".into(), kind(room.kind)],
+        ];
+        rows.extend(room.title.iter().map(|title| vec!["title".into(), title.clone()]));
+        rows.extend(attributes_row(room.attributes.as_ref()));
+        rows.extend(
+            room.join
+                .map(|join| vec!["join".into(), format!("{join:?}").to_lowercase()]),
+        );
+        rows.extend(
+            room.retention
+                .map(|kept| vec!["keeps".into(), describe_retention(kept)]),
+        );
+        rows.extend([
+            vec!["created".into(), format!("{} by {}", room.created_at, room.created_by)],
+            vec!["members".into(), room.member_count.to_string()],
+            vec!["messages".into(), format!("{} to {}", room.first_seq, room.last_seq)],
+            vec!["rev".into(), room.rev.to_string()],
+        ]);
+        rows
+    })
+}
+
+fn describe_retention(retention: wire::Retention) -> String {
+    let wire::Retention { age_ms, messages } = retention;
+    let messages = messages.map(|messages| format!("the newest {messages} messages"));
+    let age = age_ms.map(|ms| match ms / 3_600_000 {
+        hours if hours.is_multiple_of(24) => format!("messages of {} days", hours / 24),
+        hours => format!("messages of {hours} hours"),
+    });
+    messages.into_iter().chain(age).collect::<Vec<_>>().join(", ")
+}
+
+fn kind(kind: wire::RoomKind) -> String {
+    format!("{kind:?}").to_lowercase()
+}
+
+fn role(role: wire::Role) -> String {
+    format!("{role:?}").to_lowercase()
+}
+
+impl From<Kind> for wire::RoomKind {
+    fn from(kind: Kind) -> Self {
+        match kind {
+            Kind::Public => Self::Public,
+            Kind::Group => Self::Group,
+            Kind::Direct => Self::Direct,
+        }
+    }
+}
+
+impl From<Role> for wire::Role {
+    fn from(role: Role) -> Self {
+        match role {
+            Role::Owner => Self::Owner,
+            Role::Moderator => Self::Moderator,
+            Role::Member => Self::Member,
+        }
+    }
+}

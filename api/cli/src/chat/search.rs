@@ -1,0 +1,87 @@
+//! `quorate search WORDS`: searches the text of messages.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use quorate_client::Client;
+use quorate_client::wire::{SearchOrder, SearchPage, SearchQuery, SearchResult};
+
+use super::history::time;
+use crate::pagination;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Output, escape_name, escape_text};
+
+const EXAMPLES: &str = "Examples:
+  quorate search green tea --as ada          both words, in the rooms that ada is a member of
+  quorate search '\"green tea\"' --room lobby  the exact phrase
+  quorate search 龙井 --sender bob --after 2026-01-01T00:00:00Z --order newest
+  quorate history lobby --around 17          show the messages around a result";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Search {
+    /// Whole words that must all occur in a message; case and accents are ignored
+    #[arg(required = true)]
+    words: Vec<String>,
+    /// Search only this room [default: your rooms; for root, all rooms]
+    #[arg(long)]
+    room: Option<String>,
+    /// Only messages sent by this user
+    #[arg(long, value_name = "USER")]
+    sender: Option<String>,
+    /// Only messages sent before this time (RFC 3339)
+    #[arg(long, value_name = "TIME")]
+    before: Option<String>,
+    /// Only messages sent at or after this time (RFC 3339)
+    #[arg(long, value_name = "TIME")]
+    after: Option<String>,
+    /// Sort order: best match first, or newest first
+    #[arg(long, value_enum, default_value_t = Order::Best)]
+    order: Order,
+    /// Maximum number of results
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+    limit: u32,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Order {
+    Best,
+    Newest,
+}
+
+impl Search {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let mut query = SearchQuery::new(self.words.join(" "));
+        (query.room, query.sender) = (self.room, self.sender);
+        (query.before, query.after) = (self.before, self.after);
+        query.order = match self.order {
+            Order::Best => SearchOrder::Best,
+            Order::Newest => SearchOrder::Newest,
+        };
+        let complete = AtomicBool::new(true);
+        let page = async |limit, cursor: Option<String>| {
+            let page = client.search(&query, limit, cursor.as_deref()).await?;
+            complete.fetch_and(page.complete, Ordering::Relaxed);
+            Ok((page.results, page.next_cursor))
+        };
+        let found = SearchPage {
+            results: pagination::all(Some(self.limit), page).await?,
+            complete: complete.into_inner(),
+            next_cursor: None,
+        };
+        output.value(&found, || found.results.iter().map(line).collect::<Vec<_>>().join("\n"))?;
+        if !found.complete {
+            eprintln!("quorate: results may be missing: the node's search index is not up to date; try again later");
+        }
+        Ok(())
+    }
+}
+
+fn line(SearchResult { room, message, excerpt }: &SearchResult) -> String {
+    let text: String = excerpt.iter().map(|part| escape_text(&part.text)).collect();
+    let (room, sender) = (escape_name(room), escape_name(&message.sender));
+    format!(
+        "{room} {:>6}  {}  <{sender}> {text}",
+        message.seq,
+        time(&message.sent_at)
+    )
+}

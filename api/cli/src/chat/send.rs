@@ -1,0 +1,146 @@
+//! `quorate send ROOM TEXT`: sends one message, or one message for each line of standard input.
+
+use std::path::PathBuf;
+
+use quorate_client::Client;
+use quorate_client::wire::{Mentions, Post, Sent};
+use quorate_state_machine::contents::Digest;
+use quorate_state_machine::files::MESSAGE_FILES_MAX;
+use sha2::{Digest as _, Sha256};
+use tokio::io::{AsyncBufReadExt, BufReader};
+
+use super::file;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate send lobby 'hello, everyone' --as alice
+  quorate send lobby 'I agree' --reply-to 17 --as bob
+  quorate send lobby 'It is.' --thread 17 --as bob       reply in the thread of message 17
+  quorate send lobby 'tea, @carol?' --mention carol --as bob
+  quorate send lobby 'our cat' --file cat.jpg --as bob
+  quorate send lobby --as alice -- '-text that begins with a hyphen'
+  seq 1 100 | quorate send lobby - --client-id job-7 --as alice
+
+With --client-id, repeating the command does not create a duplicate message. It prints the sequence
+number of the original message instead.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Send {
+    room: String,
+    /// Text of the message, or - to send each line of standard input as a message
+    #[arg(required_unless_present_any = ["file", "file_id"])]
+    text: Option<String>,
+    /// Upload this file and attach it; may be repeated, for up to 10 files
+    #[arg(long, value_name = "PATH")]
+    file: Vec<PathBuf>,
+    /// Attach a file that is already uploaded, by its id; may be repeated
+    #[arg(long, value_name = "ID")]
+    file_id: Vec<String>,
+    /// Your own id for the message (1 to 128 bytes), which prevents duplicates. With standard input, line n (from 1)
+    /// gets the id ID:n
+    #[arg(long, value_name = "ID")]
+    client_id: Option<String>,
+    /// Reply to the message with this sequence number
+    #[arg(long, value_name = "SEQ")]
+    reply_to: Option<u64>,
+    /// Post in the thread of the message with this sequence number
+    #[arg(long, value_name = "SEQ")]
+    thread: Option<u64>,
+    /// Mention this member of the room; may be repeated
+    #[arg(long, value_name = "USER")]
+    mention: Vec<String>,
+    /// Mention everybody in the room (owners and moderators only)
+    #[arg(long, conflicts_with = "mention")]
+    mention_room: bool,
+    /// Kind of message, such as text, action or notice [default: text]
+    #[arg(long)]
+    kind: Option<String>,
+}
+
+impl Send {
+    pub async fn run(self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
+        let text = self.text.clone().unwrap_or_default();
+        if !self.file.is_empty() || !self.file_id.is_empty() {
+            return show(&self.with_files(&client, text, key).await?, output);
+        }
+        if text != "-" {
+            let message = self.message(text, self.client_id.clone());
+            return show(&client.post(&self.room, &message).await?, output);
+        }
+        if key.is_some() {
+            return Err(Failure::Usage(
+                "--idempotency-key works only for a single message; with standard input (-), use --client-id".into(),
+            ));
+        }
+        let mut lines = BufReader::new(tokio::io::stdin());
+        let mut line = Vec::new();
+        for number in 1_u64.. {
+            line.clear();
+            let read = lines.read_until(b'\n', &mut line).await;
+            if read
+                .map_err(|error| Failure::Local(anyhow::Error::new(error).context("failed to read standard input")))?
+                == 0
+            {
+                break;
+            }
+            let hint = || format!("at line {number} of standard input");
+            let text = std::str::from_utf8(without_line_end(&line))
+                .map_err(|_| Failure::Usage("the line is not UTF-8".into()).with_hint(hint()))?;
+            let client_id = self.client_id.as_ref().map(|id| format!("{id}:{number}"));
+            let sent = client.post(&self.room, &self.message(text.to_owned(), client_id)).await;
+            show(&sent.map_err(|error| Failure::from(error).with_hint(hint()))?, output)?;
+        }
+        Ok(())
+    }
+
+    async fn with_files(&self, client: &Client, text: String, key: Option<String>) -> Result<Sent, Failure> {
+        if text == "-" {
+            return Err(Failure::Usage("files cannot be attached when the text is -".into()));
+        }
+        if self.file.len() + self.file_id.len() > MESSAGE_FILES_MAX {
+            return Err(Failure::Usage(format!(
+                "a message can have at most {MESSAGE_FILES_MAX} files"
+            )));
+        }
+        let mut sources = Vec::new();
+        for path in &self.file {
+            sources.push(file::source(path).await?);
+        }
+        let key = key.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
+        let mut message = self.message(text, self.client_id.clone());
+        for (number, source) in sources.iter().enumerate() {
+            // Derive each upload's key from the message's key, so that a retry gets the same file ids and message.
+            let own_key = Digest(Sha256::digest(format!("{key} {number}")).into()).to_string();
+            let uploaded = file::upload(&client.with_key(&own_key)?, source).await;
+            message.files.push(uploaded?.id);
+        }
+        message.files.extend_from_slice(&self.file_id);
+        Ok(client.with_key(&key)?.post(&self.room, &message).await?)
+    }
+
+    fn message(&self, text: String, client_id: Option<String>) -> Post {
+        let mut post = Post::new(text);
+        post.client_id = client_id;
+        post.kind.clone_from(&self.kind);
+        post.reply_to = self.reply_to;
+        post.thread = self.thread;
+        post.mentions = match (self.mention_room, self.mention.is_empty()) {
+            (true, _) => Some(Mentions::Room),
+            (false, true) => None,
+            (false, false) => Some(Mentions::Users(self.mention.clone())),
+        };
+        post
+    }
+}
+
+fn show(sent: &Sent, output: &Output) -> Result<(), Failure> {
+    output.value(sent, || format!("{} {}", sent.room, sent.seq))
+}
+
+/// Returns `line` without its trailing LF or CRLF.
+pub(crate) fn without_line_end(line: &[u8]) -> &[u8] {
+    let line = line.strip_suffix(b"\n").unwrap_or(line);
+    line.strip_suffix(b"\r").unwrap_or(line)
+}

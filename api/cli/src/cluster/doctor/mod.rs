@@ -1,0 +1,151 @@
+//! `quorate doctor`: examines all nodes, and reports each problem with advice on how to fix it.
+
+mod bundle;
+mod endpoints;
+mod metrics;
+mod rules;
+mod views;
+
+use std::path::PathBuf;
+
+use futures::future::join_all;
+use jiff::Timestamp;
+use quorate_client::Client;
+use quorate_client::wire::Cluster;
+use serde::Serialize;
+
+use self::endpoints::Endpoint;
+use self::metrics::Metrics;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Output, escape_text};
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate doctor                        prints nothing and exits with 0 if all is well
+  quorate doctor --bundle report.json   also writes a file to attach to a bug report
+
+The command looks for nodes that are down, lagging or refused by the cluster. It checks links
+between nodes, clocks, DNS names, open-file limits, root tokens, certificates, disks, uploaded
+files, the audit log and scheduled backups. It also checks that all --endpoints belong to one
+cluster, and that the nodes agree on membership, settings, certificate authorities and versions.
+
+It changes nothing. It reads /metrics from each node, so run it where it can reach the nodes
+directly, not only through a proxy.
+
+It exits with 1 if it finds a problem.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Doctor {
+    /// Write the findings, and each node's cluster status and metrics, to this file, which must not exist yet. The file
+    /// contains no secrets, user names or messages
+    #[arg(long, value_name = "FILE")]
+    bundle: Option<PathBuf>,
+}
+
+/// The data collected from one node.
+#[derive(Debug)]
+struct Node {
+    id: u64,
+    metrics: Metrics,
+    /// The reason why the node is not ready, or `None` if it is ready.
+    unready: Option<String>,
+    /// The cluster as this node sees it, or `None` if the node rejects the token.
+    view: Option<Cluster>,
+}
+
+/// The data collected from all nodes.
+#[derive(Debug)]
+struct Examination {
+    /// The cluster that most endpoints belong to, as one of its nodes sees it.
+    cluster: Cluster,
+    endpoints: Vec<Endpoint>,
+    nodes: Vec<Node>,
+    /// The nodes that did not respond to this command, each with the error.
+    unreachable: Vec<(u64, String)>,
+    now: Timestamp,
+}
+
+/// A problem that was found, with advice on how to fix it.
+#[derive(Debug, Serialize)]
+struct Finding {
+    /// The code of the problem for scripts, such as `clock`.
+    kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<u64>,
+    problem: String,
+    advice: String,
+}
+
+impl Doctor {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let examination = examine(&client).await.map_err(|failure| {
+            let hint =
+                "nothing was examined or written: check --endpoints, --token and --ca-file, and that a node is running";
+            failure.with_hint(hint.to_owned())
+        })?;
+        let findings = rules::findings(&examination);
+        output.value(&serde_json::json!({ "findings": findings }), || {
+            let texts: Vec<String> = findings.iter().map(format_finding).collect();
+            texts.join("\n")
+        })?;
+        if let Some(path) = &self.bundle {
+            bundle::write(path, &examination, &findings).map_err(Failure::local)?;
+        }
+        match findings.len() {
+            0 => Ok(()),
+            1 => Err(Failure::unhealthy("found 1 problem".to_owned())),
+            count => Err(Failure::unhealthy(format!("found {count} problems"))),
+        }
+    }
+}
+
+async fn examine(client: &Client) -> Result<Examination, Failure> {
+    let endpoints = endpoints::ask_all(client).await;
+    let client = &match &endpoints::of_main_cluster(&endpoints)[..] {
+        [] => client.clone(),
+        urls => client.with_endpoints(urls)?,
+    };
+    let cluster = super::status::cluster_status(client).await?;
+    let answers = join_all(cluster.nodes.iter().map(|node| examine_node(client, node.id))).await;
+    let (mut nodes, mut silent) = (Vec::new(), Vec::new());
+    for (member, answer) in cluster.nodes.iter().zip(answers) {
+        match answer {
+            Ok(node) => nodes.push(node),
+            Err(error) => silent.push((member.id, error.to_string())),
+        }
+    }
+    let now = Timestamp::now();
+    Ok(Examination {
+        cluster,
+        endpoints,
+        nodes,
+        unreachable: silent,
+        now,
+    })
+}
+
+async fn examine_node(client: &Client, id: u64) -> Result<Node, quorate_client::Error> {
+    let metrics = Metrics::parse(&client.metrics_of(id).await?);
+    let view = match client.cluster_as_seen_by(id).await {
+        Err(error) if error.code() == Some("unauthenticated") => None,
+        view => Some(view?),
+    };
+    Ok(Node {
+        id,
+        metrics,
+        unready: client.readiness_of(id).await.err().map(|error| error.to_string()),
+        view,
+    })
+}
+
+fn format_finding(finding: &Finding) -> String {
+    let subject = finding
+        .node
+        .map_or_else(|| "cluster".to_owned(), |id| format!("node {id}"));
+    format!(
+        "{subject}: {}\n  {}",
+        escape_text(&finding.problem),
+        escape_text(&finding.advice)
+    )
+}

@@ -1,0 +1,150 @@
+//! `quorate status`: shows the cluster, as reported by the first node that responds.
+
+use std::time::{Duration, Instant};
+
+use quorate_client::Client;
+use quorate_client::wire::{ChangeStep, Cluster, ClusterNode};
+
+use super::nodes;
+use super::verify;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Format, Output, escape_text};
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate status            show the nodes, the leader, and membership changes in progress
+  quorate status --verify   compare hashes of all nodes' data at the same log entry
+
+Exits with 1 if the cluster has no leader. With --verify, exits with 1 unless all nodes have the same data.";
+
+/// How long to wait for a node that has just started to learn of the leader. Spans several heartbeats.
+const LEADER_WAIT_MAX: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Status {
+    /// Check that all nodes have the same data. Each node reads all of its data, so --timeout defaults to 60 seconds
+    #[arg(long)]
+    verify: bool,
+}
+
+impl Status {
+    pub async fn run(self, client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
+        if self.verify {
+            verify::run(client, timeout, output).await
+        } else {
+            show(&cluster_status(&client).await?, output)
+        }
+    }
+}
+
+/// Fetches the cluster status. A node that has just started may list another node as leader before it has received a
+/// heartbeat from it. In that case, retries briefly until the node knows the leader itself.
+pub(crate) async fn cluster_status(client: &Client) -> Result<Cluster, Failure> {
+    let until = Instant::now() + LEADER_WAIT_MAX;
+    loop {
+        let cluster = client.cluster().await?;
+        let about_to_know = cluster.leader.is_none() && cluster.nodes.iter().any(|node| node.state == "leader");
+        if !about_to_know || Instant::now() >= until {
+            return Ok(cluster);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Prints the cluster. Fails if it has no leader, so that scripts can wait for one.
+fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
+    nodes::table(cluster, &cluster.nodes, output)?;
+    let people = output.format() == Format::Table;
+    if people {
+        output.value(&(), || problems(cluster) + &changes(cluster))?;
+    }
+    let Some(leader) = cluster.leader else {
+        return Err(Failure::no_leader("the cluster has no leader now".into()));
+    };
+    if people {
+        let more = match cluster.failures_tolerated {
+            0 => "no node may fail now".to_owned(),
+            1 => "one more node may fail".to_owned(),
+            n => format!("{n} more nodes may fail"),
+        };
+        output.value(&(), || {
+            format!(
+                "\ncluster {}: node {leader} leads in term {}; {more}",
+                cluster.cluster_id, cluster.term
+            )
+        })?;
+    }
+    Ok(())
+}
+
+/// Returns one line for each node that has a problem.
+fn problems(cluster: &Cluster) -> String {
+    let line = |node: &ClusterNode| Some(format!("\nnode {}: {}", node.id, escape_text(node.problem.as_ref()?)));
+    cluster.nodes.iter().filter_map(line).collect()
+}
+
+/// Returns one line for each membership change that is in progress or has failed. Each line starts with a newline.
+fn changes(cluster: &Cluster) -> String {
+    let lines = cluster
+        .changes
+        .iter()
+        .filter(|change| change.step != ChangeStep::Done)
+        .map(|change| format!("\n{}", escape_text(&nodes::describe_change(change))));
+    lines.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_client::wire::{Change, ChangeKind};
+
+    #[test]
+    fn changes_under_way_and_failed_ones_are_shown() {
+        let change = |kind, node, replaces, step, detail: &str| Change {
+            kind,
+            node,
+            replaces,
+            step,
+            detail: detail.to_owned(),
+        };
+        let mut cluster = Cluster {
+            cluster_id: "c".into(),
+            version: 1,
+            nodes: Vec::new(),
+            leader: Some(1),
+            term: 1,
+            failures_tolerated: 1,
+            changes: vec![
+                change(
+                    ChangeKind::Add,
+                    4,
+                    None,
+                    ChangeStep::CatchingUp,
+                    "applied 3 of 9 entries",
+                ),
+                change(ChangeKind::Replace, 5, Some(1), ChangeStep::Promoting, ""),
+                change(ChangeKind::Remove, 2, None, ChangeStep::Done, ""),
+                change(
+                    ChangeKind::Add,
+                    6,
+                    None,
+                    ChangeStep::Failed,
+                    "it is of\nanother cluster",
+                ),
+            ],
+        };
+        assert_eq!(
+            changes(&cluster).lines().collect::<Vec<_>>(),
+            [
+                "",
+                "add node 4: catching up (applied 3 of 9 entries)",
+                "put node 5 in the place of node 1: promoting",
+                "add node 6: failed (it is of⏎another cluster)",
+            ]
+        );
+        cluster.changes.truncate(0);
+        assert_eq!(changes(&cluster), "");
+    }
+}

@@ -1,0 +1,170 @@
+//! The flags that every command accepts, and the client and runtime that are built from them.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_client::{Client, Options, Trust, secret};
+use quorate_state_machine::names;
+
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Format;
+
+const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:7101,http://127.0.0.1:7102,http://127.0.0.1:7103";
+
+/// Flags that are accepted anywhere on the command line.
+#[derive(Debug, Clone, clap::Args)]
+#[command(next_help_heading = "Global options")]
+pub struct Global {
+    /// Comma-separated client URLs of the nodes; the first node that responds is used
+    #[arg(long, global = true, env = "QUORATE_ENDPOINTS", value_delimiter = ',', value_name = "URLS",
+          default_value = DEFAULT_ENDPOINTS)]
+    pub endpoints: Vec<String>,
+    /// Output format: `table` for people, `json` for programs
+    #[arg(long, global = true, env = "QUORATE_OUTPUT", value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    /// Act as this user instead of root, the administrator. Only for nodes with `--auth open`, and not with `--token`
+    #[arg(
+        long = "as",
+        id = "acting-user",
+        global = true,
+        env = "QUORATE_AS",
+        value_name = "USER"
+    )]
+    pub acting: Option<String>,
+    /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms or 1m [default: 30; 5 for
+    /// status and doctor; 120 for import, export and backup; 600 for node add and node replace]
+    #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
+    pub timeout: Option<Duration>,
+    /// Token to authenticate with: a session token from `quorate login`, or the root (administrator) token
+    #[arg(
+        long,
+        global = true,
+        env = "QUORATE_TOKEN",
+        hide_env_values = true,
+        value_name = "TOKEN"
+    )]
+    pub token: Option<String>,
+    /// PEM file of the certificate authority (CA) to trust for https, such as the ca.crt from `quorate cert` [default:
+    /// the authorities that this machine trusts]
+    #[arg(long, global = true, env = "QUORATE_CA_FILE", value_name = "FILE")]
+    pub ca_file: Option<PathBuf>,
+    /// Safely retry a write whose outcome was unknown (exit code 3); use the key from the error message
+    #[arg(long, global = true, value_name = "KEY")]
+    pub idempotency_key: Option<String>,
+}
+
+impl Global {
+    /// Refuses `--idempotency-key`. For commands that make many writes, or whose result is different on every run.
+    pub fn reject_idempotency_key(&self, command: &str) -> Result<(), Failure> {
+        match self.idempotency_key {
+            Some(_) => Err(Failure::Usage(format!("{command} does not accept --idempotency-key"))),
+            None => Ok(()),
+        }
+    }
+
+    /// Loads the authorities from `--ca-file`. Returns `None` if the flag was not given.
+    pub(crate) fn trust(&self) -> Result<Option<Trust>, Failure> {
+        let Some(path) = &self.ca_file else { return Ok(None) };
+        let wrong = |why: &dyn std::fmt::Display| Failure::Usage(format!("--ca-file {}: {why}", path.display()));
+        let pem = secret::read(path).map_err(|why| Failure::Usage(format!("--ca-file: {why}")))?;
+        Trust::only(&pem).map(Some).map_err(|error| wrong(&error))
+    }
+
+    pub fn client(self, deadline: Duration) -> Result<Client, Failure> {
+        if self.acting.as_deref() == Some(names::ROOT) {
+            return Err(Failure::Usage(
+                "root is the administrator, not a user: omit --as to act as root".into(),
+            ));
+        }
+        if self.endpoints.iter().any(|endpoint| endpoint.contains('@')) {
+            return Err(Failure::Usage(
+                "an endpoint must not contain a user or password: use http://host:port and set QUORATE_TOKEN".into(),
+            ));
+        }
+        if let Some(Err(why)) = self.token.as_deref().map(secret::check_token) {
+            return Err(Failure::Usage(format!("--token or QUORATE_TOKEN: {why}")));
+        }
+        let trust = self.trust()?;
+        let deadline = self.timeout.unwrap_or(deadline);
+        let options = Options {
+            user: self.acting,
+            token: self.token,
+            deadline,
+            ..Options::default()
+        };
+        let client = match trust {
+            Some(trust) => Client::trusting(&self.endpoints, options, &trust)?,
+            None => Client::new(&self.endpoints, options)?,
+        };
+        match &self.idempotency_key {
+            Some(key) => Ok(client.with_key(key)?),
+            None => Ok(client),
+        }
+    }
+}
+
+/// Runs a client command on a single-threaded runtime, which is all that it needs.
+pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(Failure::local)?;
+    runtime.block_on(future)
+}
+
+/// Parses a duration such as `10`, `2.5`, `10s`, `500ms` or `1m`. The default unit is seconds.
+pub(crate) fn parse_time(text: &str) -> Result<Duration, String> {
+    let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
+        Some(at) => text.split_at(at),
+        None => (text, "s"),
+    };
+    let scale = match unit {
+        "ms" => 0.001,
+        "s" => 1.0,
+        "m" => 60.0,
+        _ => return Err("expected a time such as 10, 2.5, 500ms or 1m".into()),
+    };
+    let seconds = number
+        .parse::<f64>()
+        .map_err(|_| "expected a time such as 10, 2.5, 500ms or 1m".to_owned())?
+        * scale;
+    if (0.001..=86_400.0).contains(&seconds) {
+        Ok(Duration::from_secs_f64(seconds))
+    } else {
+        Err("expected a time between 1 ms and a day".into())
+    }
+}
+
+/// Returns the first token in `content`, so that `QUORATE_TOKEN=$(cat FILE)` works for a file with several lines.
+pub fn first_token(content: String) -> String {
+    let first = token_lines(content.as_bytes())
+        .ok()
+        .and_then(|lines| lines.into_iter().next());
+    first.map_or(content, |(_, line)| line)
+}
+
+/// Returns the numbered lines without comments, so that a commented-out token is not accepted with its `#`. A file's
+/// only line is never treated as a comment, because a token may begin with `#`.
+pub fn token_lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
+    let mut lines = secret::lines(bytes)?;
+    if lines.len() > 1 {
+        lines.retain(|(_, line)| !line.starts_with('#'));
+    }
+    Ok(lines)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_have_a_unit_and_bounds() {
+        assert_eq!(parse_time("10"), Ok(Duration::from_secs(10)));
+        assert_eq!(parse_time("2.5s"), Ok(Duration::from_millis(2500)));
+        assert_eq!(parse_time("500ms"), Ok(Duration::from_millis(500)));
+        assert_eq!(parse_time("1m"), Ok(Duration::from_secs(60)));
+        for text in ["", "0", "-1", "5h", "1.2.3", "s", "90000", "1e3"] {
+            assert!(parse_time(text).is_err(), "{text:?}");
+        }
+    }
+}

@@ -1,0 +1,243 @@
+//! Imports JSON lines as written by `quorate export`: one message per line, in the API's format. Messages from other
+//! systems need only a sender, a time and a text.
+//!
+//! Messages keep their fields, so the import adds no `client_id`. Two other mechanisms make it safe to repeat. The
+//! room's newest messages show how many lines are already imported, and each batch has an idempotency key derived from
+//! the file name and its line numbers.
+//!
+//! Fields that the store assigns are not imported: `room`, `rev`, `sender_id`, `count`, `edited_at` and `redacted_at`.
+//! A redacted message is imported with an empty text, so that later messages keep their seqs.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::ControlFlow;
+
+use jiff::Timestamp;
+use quorate_client::wire::{Attributes, BatchMessage, BatchPost, Mentions, Message};
+use quorate_state_machine::{Rejection, fields, names};
+use serde::Deserialize;
+
+use super::NameCheck;
+use super::format::Format;
+use super::key::FileKey;
+use super::lines::{Blanks, TextLine};
+
+/// The fields that are read from a line. All other fields are ignored.
+#[derive(Deserialize)]
+struct InputLine {
+    sender: String,
+    sent_at: String,
+    /// The text. It may be missing only for a redacted message.
+    text: Option<String>,
+    redacted_at: Option<String>,
+    kind: Option<String>,
+    seq: Option<u64>,
+    client_id: Option<String>,
+    reply_to: Option<u64>,
+    thread: Option<u64>,
+    mentions: Option<Mentions>,
+    attributes: Option<Attributes>,
+    /// The ids of files that were uploaded to this cluster. An export's `files` field is ignored, because it may refer
+    /// to another cluster.
+    #[serde(default)]
+    file_ids: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(crate) struct JsonLines {
+    key: FileKey,
+    /// A hash of each line, used to recognise its message in the room. Together with `seqs`, this takes 16 bytes of
+    /// memory per line.
+    fingerprints: Vec<u64>,
+    /// The original seq of each line, in ascending order. A line without a seq gets the previous line's seq plus one.
+    seqs: Vec<u64>,
+    check_name: NameCheck,
+    /// See [`Format::senders_that_must_exist`].
+    old_names: BTreeMap<String, (u64, String)>,
+    /// The number of lines that the room already has.
+    done: u64,
+    base: u64,
+}
+
+impl JsonLines {
+    pub(crate) fn new(name: &str, check_name: NameCheck) -> Self {
+        Self {
+            key: FileKey::new("jsonl", name),
+            fingerprints: Vec::new(),
+            seqs: Vec::new(),
+            old_names: BTreeMap::new(),
+            check_name,
+            done: 0,
+            base: 0,
+        }
+    }
+
+    /// Maps an original seq to the seq in the target room. Returns `None` if the file has no such message.
+    fn target_seq(&self, seq: u64) -> Option<u64> {
+        let index = self.seqs.binary_search(&seq).ok()?;
+        Some(self.base + index as u64 + 1)
+    }
+}
+
+impl Format for JsonLines {
+    fn blanks(&self) -> Blanks {
+        Blanks::Skipped
+    }
+
+    fn check(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
+        let (given, message) = parse(line)?;
+        let last = self.seqs.last().copied().unwrap_or_default();
+        let seq = given.seq.unwrap_or(last + 1);
+        if seq <= last && !self.seqs.is_empty() {
+            return Err(format!(
+                "has seq {seq}, which is not greater than the previous seq {last}"
+            ));
+        }
+        if let Some(why) = (self.check_name)(&given.sender) {
+            self.old_names.entry(given.sender).or_insert((number, why));
+        }
+        self.seqs.push(seq);
+        self.fingerprints.push(fingerprint_outgoing(&message));
+        Ok(())
+    }
+
+    fn senders_that_must_exist(&self) -> &BTreeMap<String, (u64, String)> {
+        &self.old_names
+    }
+
+    /// Finds the longest prefix of the file whose last lines match the room's newest messages.
+    fn scan_history(&mut self, newest: &[Message]) -> ControlFlow<()> {
+        let there: Vec<u64> = newest.iter().map(fingerprint).collect();
+        let fits = |lines: &usize| {
+            let compared = (*lines).min(there.len());
+            self.fingerprints[lines - compared..*lines] == there[there.len() - compared..]
+        };
+        // A log may have identical lines with the same timestamp. So never count more lines as imported than the room
+        // has messages.
+        let last_seq = newest.last().map_or(0, |message| message.seq);
+        let most = usize::try_from(last_seq).unwrap_or(usize::MAX);
+        let lines = (1..=self.fingerprints.len().min(most)).rev().find(fits);
+        self.done = lines.unwrap_or_default() as u64;
+        ControlFlow::Break(())
+    }
+
+    fn is_imported(&self, number: u64) -> bool {
+        number <= self.done
+    }
+
+    fn begin(&mut self, last_seq: u64) {
+        self.base = last_seq.saturating_sub(self.done);
+    }
+
+    fn message(&mut self, _number: u64, line: &TextLine) -> Result<BatchPost, String> {
+        let (given, message) = parse(line)?;
+        let mut post = BatchPost::from(message);
+        post.reply_to = given.reply_to.and_then(|seq| self.target_seq(seq));
+        post.thread = given.thread.and_then(|seq| self.target_seq(seq));
+        post.mentions = given.mentions;
+        post.files = given.file_ids;
+        Ok(post)
+    }
+
+    fn batch_key(&self, room: u64, first: u64, last: u64) -> Option<String> {
+        Some(self.key.of_batch(room, first, last))
+    }
+}
+
+/// Parses and validates a line, so that invalid messages are found before anything is sent. The returned message has no
+/// `reply_to` yet.
+fn parse(line: &TextLine) -> Result<(InputLine, BatchMessage), String> {
+    if line.replaced_bytes > 0 {
+        return Err("is not UTF-8: give its encoding with --encoding, such as windows-1252".to_owned());
+    }
+    let mut given: InputLine = serde_json::from_str(&line.text).map_err(|error| {
+        // Exports from other systems have different fields, and are often one JSON value that spans many lines.
+        let hint = "--help explains how to convert exports from other systems";
+        format!("is not a valid message: {}; {hint}", without_line_number(&error))
+    })?;
+    if given.text.is_none() && given.redacted_at.is_none() {
+        return Err("is not a valid message: missing field `text`".to_owned());
+    }
+    let message = BatchMessage {
+        text: given.text.take().unwrap_or_default(),
+        client_id: given.client_id.take(),
+        kind: Some(given.kind.take().unwrap_or_else(|| "text".to_owned())),
+        reply_to: None,
+        attributes: given.attributes.take(),
+        sender: Some(given.sender.clone()),
+        sent_at: Some(normalize_time(&given.sent_at)?),
+    };
+    let checked = check(&message, &given.sender);
+    checked.map_err(|rejection| format!("is not a valid message: {}", rejection.detail))?;
+    Ok((given, message))
+}
+
+/// Validates a message with the store's own rules.
+fn check(message: &BatchMessage, sender: &str) -> Result<(), Rejection> {
+    names::check("sender", sender)?;
+    message.kind.as_deref().map_or(Ok(()), fields::kind)?;
+    fields::text(&message.text)?;
+    message.client_id.as_deref().map_or(Ok(()), fields::client_id)?;
+    let attributes = message.attributes.as_ref().map(serde_json::Map::to_owned);
+    let attributes = attributes.map(|attributes| serde_json::Value::from(attributes).to_string());
+    attributes.as_deref().map_or(Ok(()), fields::attributes)
+}
+
+/// Normalises a time with any offset to UTC with milliseconds, as the store returns it. Otherwise a repeated import
+/// would not recognise its messages.
+fn normalize_time(sent_at: &str) -> Result<String, String> {
+    let time = sent_at.parse::<Timestamp>().ok();
+    let ms = time.and_then(|time| u64::try_from(time.as_millisecond()).ok());
+    let time = time.filter(|_| ms.is_some_and(|ms| fields::sent_at_ms(ms).is_ok()));
+    let time = time.ok_or_else(|| {
+        format!(
+            "is not a valid message: sent_at {sent_at:?} must be a time since 1970, such as 2024-02-29T07:15:00Z or \
+             …+01:00"
+        )
+    })?;
+    Ok(format!("{time:.3}"))
+}
+
+/// Formats a JSON error without serde's line number, as in "at line 1 column 17". Each line is parsed separately, so
+/// only the column is meaningful.
+fn without_line_number(error: &serde_json::Error) -> String {
+    let words = error.to_string();
+    let place = format!(" at line {} column {}", error.line(), error.column());
+    match words.strip_suffix(&place) {
+        Some(words) => format!("{words} (column {})", error.column()),
+        None => words,
+    }
+}
+
+/// Hashes the fields that an import preserves exactly. It omits the seq and other fields that the store assigns,
+/// `reply_to` (which differs between rooms), and the attributes (whose order may change).
+fn fingerprint(message: &Message) -> u64 {
+    let text = message.text.as_deref().unwrap_or_default();
+    fingerprint_fields((
+        &message.sender,
+        &message.sent_at,
+        &message.kind,
+        text,
+        &message.client_id,
+    ))
+}
+
+fn fingerprint_outgoing(message: &BatchMessage) -> u64 {
+    let given = |field: &Option<String>| field.clone().unwrap_or_default();
+    fingerprint_fields((
+        &given(&message.sender),
+        &given(&message.sent_at),
+        &given(&message.kind),
+        &message.text,
+        &message.client_id,
+    ))
+}
+
+fn fingerprint_fields(parts: (&str, &str, &str, &str, &Option<String>)) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    parts.hash(&mut hasher);
+    hasher.finish()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,403 @@
+//! Runs an import of any format: reads the files line by line, creates missing users, and sends the lines in batches.
+//! Batches are sent sequentially, so that line n (from 0) becomes seq n + 1 in an empty room.
+
+use std::collections::{HashMap, HashSet};
+use std::path::Path;
+use std::time::{Duration, Instant, SystemTime};
+
+use futures::StreamExt;
+use quorate_client::wire::{BatchPost, NewRoom, NewUser, Room, RoomKind};
+use quorate_client::{Client, Error, Level, PageFrom};
+use quorate_state_machine::names::ROOT;
+use serde::Serialize;
+
+use super::format::Source;
+use super::lines::{Lines, failed_to_read};
+use super::threads::Threads;
+use crate::terminal::exit::Failure;
+use crate::terminal::progress::{Progress, rate};
+
+/// The maximum size of a batch's JSON. It stays safely below the API's limit of 4 MiB.
+const BATCH_BYTES_MAX: usize = 3 << 20;
+/// The number of users created concurrently: enough to share the Raft log's fsyncs, but few enough not to crowd out
+/// other clients.
+const USERS_AT_ONCE: usize = 64;
+/// How long after its last change a file may still have an incomplete last line. Programs write logs in blocks that can
+/// end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
+const PARTIAL_LINE_AGE_MAX: Duration = Duration::from_mins(5);
+
+/// The summary of an import.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Summary {
+    room: String,
+    /// The total number of lines in all files.
+    lines: u64,
+    /// The number of recognised lines, or `None` if the format does not count them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    understood: Option<u64>,
+    /// The number of lines that this run sent. An earlier run imported the others.
+    sent: u64,
+    /// The names of the logs whose last line has no line ending yet. That line is left for the next run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    half_written: Vec<String>,
+    /// The number of bytes that were invalid in the file's encoding and were replaced.
+    replaced_bytes: u64,
+    /// The room's last seq after the last batch, or `None` if nothing was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_seq: Option<u64>,
+    elapsed_ms: u64,
+}
+
+impl Summary {
+    pub(crate) fn text(&self) -> String {
+        let seconds = self.elapsed_ms as f64 / 1000.0;
+        let rate = rate(self.sent, Duration::from_millis(self.elapsed_ms));
+        let mut text = format!(
+            "{}: {} lines, {} sent in {seconds:.1} s ({rate} lines/s)",
+            self.room, self.lines, self.sent
+        );
+        if self.lines > self.sent {
+            text.push_str(&format!(", {} were there", self.lines - self.sent));
+        }
+        if let Some(understood) = self.understood {
+            text.push_str(&format!(", {understood} understood"));
+        }
+        if self.replaced_bytes > 0 {
+            text.push_str(&format!(
+                ", {} bytes that are not UTF-8 replaced (a new room and --encoding keep them)",
+                self.replaced_bytes
+            ));
+        }
+        for name in &self.half_written {
+            text.push_str(&format!(
+                "\nthe last line of {name} has no line end: it may be half written, and waits for the next run"
+            ));
+        }
+        text
+    }
+}
+
+/// Imports the files in order. Safe to run again after any failure.
+pub(crate) async fn import(
+    client: &Client,
+    room: &str,
+    sources: &mut [Source],
+    batch_lines: usize,
+    threads: Option<&Path>,
+) -> Result<Summary, Failure> {
+    let began = Instant::now();
+    let now = SystemTime::now();
+    let mut summary = Summary {
+        room: room.to_owned(),
+        ..Summary::default()
+    };
+    let mut totals = Vec::new();
+    for source in &mut *sources {
+        let checked = check_lines(source, now).await?;
+        totals.push(checked.lines);
+        if checked.half_written {
+            summary.half_written.push(source.name.clone());
+        }
+        if let Some(understood) = checked.understood {
+            *summary.understood.get_or_insert_default() += understood;
+        }
+    }
+    let threads = match threads {
+        Some(path) => Threads::read(path, totals.iter().sum())?,
+        None => Threads::default(),
+    };
+    for source in &*sources {
+        check_required_senders(client, source).await?;
+    }
+    let (found, made) = ensure_room(client, room).await?;
+    if matches!(made, Made::Before) {
+        find_lines(client, &found, sources).await?;
+        for (source, total) in sources.iter_mut().zip(&totals) {
+            compare_lines(source, *total).await?;
+        }
+    }
+    let mut work = Importer {
+        client,
+        room,
+        room_id: found.id,
+        batch_lines,
+        // Root is not a stored user, and must not be created.
+        existing_users: HashSet::from([ROOT.to_owned()]),
+        summary,
+        threads,
+        seqs: HashMap::new(),
+    };
+    for (source, total) in sources.iter_mut().zip(totals) {
+        source.format.begin(found.last_seq);
+        work.import_file(source, total).await?;
+    }
+    let mut summary = work.summary;
+    summary.elapsed_ms = began.elapsed().as_millis() as u64;
+    Ok(summary)
+}
+
+/// Fails if a sender does not exist and has a name that is not allowed for new users. Runs before anything is sent.
+async fn check_required_senders(client: &Client, source: &Source) -> Result<(), Failure> {
+    for (name, (line, why)) in source.format.senders_that_must_exist() {
+        match client.user(name).await {
+            // If the client cannot even look the name up, creating the user reports the error later.
+            Ok(_) | Err(Error::Invalid(_)) => {}
+            Err(error) if error.code() == Some("not_found") => {
+                return Err(Failure::Usage(format!("line {line} of {}: sender: {why}", source.name)));
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}
+
+enum Made {
+    Now,
+    Before,
+}
+
+async fn ensure_room(client: &Client, room: &str) -> Result<(Room, Made), Failure> {
+    let new = NewRoom {
+        room: room.to_owned(),
+        kind: RoomKind::Public,
+        title: None,
+        members: Vec::new(),
+        attributes: None,
+    };
+    match client.room(room).await {
+        Ok(room) => return Ok((room, Made::Before)),
+        Err(error) if error.code() == Some("not_found") => {}
+        Err(error) => return Err(error.into()),
+    }
+    match client.create_room(&new).await {
+        Ok(room) => Ok((room, Made::Now)),
+        // Another import made it meanwhile.
+        Err(error) if error.code() == Some("already_exists") => Ok((client.room(room).await?, Made::Before)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Passes the room's history to each file's format, from the newest page backwards, until each knows which of its lines
+/// are already imported.
+async fn find_lines(client: &Client, room: &Room, sources: &mut [Source]) -> Result<(), Failure> {
+    let mut progress = Progress::new(&format!("looking through {}", room.room), room.last_seq, 0);
+    let mut from = PageFrom::Newest;
+    loop {
+        let page = client.history(&room.room, &from, 500, Level::Linearizable).await?;
+        let mut enough = true;
+        for source in &mut *sources {
+            enough &= source.format.scan_history(&page.messages).is_break();
+        }
+        match page.messages.first() {
+            Some(first) if !enough && page.more_before => {
+                from = PageFrom::Before(first.seq);
+                progress.set_position(room.last_seq.saturating_sub(first.seq));
+            }
+            _ => return Ok(()),
+        }
+    }
+}
+
+/// Fails if the room has a message with the same key as a line of the file, but with different content. Runs before
+/// anything is sent.
+async fn compare_lines(source: &mut Source, total: u64) -> Result<(), Failure> {
+    let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
+    while lines.number < total
+        && let Some(line) = lines.next().await?
+    {
+        let compared = source.format.compare(lines.number, &line);
+        compared.map_err(|why| lines.error(&why))?;
+    }
+    Ok(())
+}
+
+/// An import in progress.
+struct Importer<'a> {
+    client: &'a Client,
+    room: &'a str,
+    room_id: u64,
+    batch_lines: usize,
+    /// The users that are known to exist.
+    existing_users: HashSet<String>,
+    summary: Summary,
+    threads: Threads,
+    /// The seq of each line that was sent. Filled only with `--threads`.
+    seqs: HashMap<u64, u64>,
+}
+
+/// The lines that are sent in one request.
+#[derive(Default)]
+struct Batch {
+    /// The line number of the batch's first message.
+    line: u64,
+    messages: Vec<BatchPost>,
+    bytes: usize,
+}
+
+impl Importer<'_> {
+    /// Sends those of the first `total` lines that are not imported yet. Lines appended since the file was checked are
+    /// left for the next run.
+    async fn import_file(&mut self, source: &mut Source, total: u64) -> Result<(), Failure> {
+        let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
+        let start = (1..=total).take_while(|line| source.format.is_imported(*line)).count() as u64;
+        let mut progress = Progress::new(&source.name, total, start);
+        let mut batch = Batch::default();
+        while lines.number < total
+            && let Some(line) = lines.next().await?
+        {
+            self.summary.lines += 1;
+            self.summary.replaced_bytes += line.replaced_bytes;
+            let message = source.format.message(lines.number, &line);
+            let mut message = message.map_err(|why| lines.error(&why))?;
+            if source.format.is_imported(lines.number) {
+                continue;
+            }
+            if let Some(root) = self.threads.root_of(lines.number) {
+                // If the thread's root is in the pending batch, send the batch first to learn the root's seq.
+                if !batch.messages.is_empty() && root >= batch.line {
+                    self.send(source, std::mem::take(&mut batch))
+                        .await
+                        .map_err(|failure| self.with_resume_hint(failure))?;
+                }
+                message.thread = self.seqs.get(&root).copied().or_else(|| source.format.seq_of(root));
+            }
+            let bytes = serde_json::to_string(&message).expect("a message is plain JSON").len() + 1;
+            if batch.messages.len() >= self.batch_lines || batch.bytes + bytes > BATCH_BYTES_MAX {
+                self.send(source, std::mem::take(&mut batch))
+                    .await
+                    .map_err(|failure| self.with_resume_hint(failure))?;
+                progress.set_position(lines.number - 1);
+            }
+            if batch.messages.is_empty() {
+                batch.line = lines.number;
+            }
+            batch.bytes += bytes;
+            batch.messages.push(message);
+        }
+        if !batch.messages.is_empty() {
+            self.send(source, batch)
+                .await
+                .map_err(|failure| self.with_resume_hint(failure))?;
+            progress.set_position(lines.number);
+        }
+        Ok(())
+    }
+
+    fn with_resume_hint(&self, failure: Failure) -> Failure {
+        failure.with_hint(format!(
+            "{} lines were sent; run the same import again to resume",
+            self.summary.sent
+        ))
+    }
+
+    async fn send(&mut self, source: &Source, batch: Batch) -> Result<(), Failure> {
+        self.create_users(&batch).await?;
+        let count = batch.messages.len() as u64;
+        let key = source
+            .format
+            .batch_key(self.room_id, batch.line, batch.line + count - 1);
+        let sent = match key {
+            Some(key) => {
+                self.client
+                    .with_key(&key)?
+                    .post_batch(self.room, batch.messages)
+                    .await?
+            }
+            None => self.client.post_batch(self.room, batch.messages).await?,
+        };
+        if !self.threads.is_empty() {
+            self.seqs
+                .extend((batch.line..).zip(&sent.seqs).map(|(line, seq)| (line, *seq)));
+        }
+        self.summary.sent += count;
+        self.summary.last_seq = Some(sent.last_seq);
+        Ok(())
+    }
+
+    /// Creates the batch's senders concurrently, except those that are known to exist.
+    async fn create_users(&mut self, batch: &Batch) -> Result<(), Failure> {
+        let senders = batch.messages.iter().filter_map(|message| message.sender.as_ref());
+        let mut new: Vec<&String> = senders
+            .filter(|sender| !self.existing_users.contains(*sender))
+            .collect();
+        new.sort();
+        new.dedup();
+        let client = self.client;
+        let made = futures::stream::iter(new).map(async |user| {
+            let new = NewUser {
+                user: user.clone(),
+                ..NewUser::default()
+            };
+            match client.create_user(&new).await {
+                Ok(_) => Ok(user.clone()),
+                Err(error) if error.code() == Some("already_exists") => Ok(user.clone()),
+                Err(error) => Err(error),
+            }
+        });
+        let made: Vec<Result<String, Error>> = made.buffer_unordered(USERS_AT_ONCE).collect().await;
+        for user in made {
+            self.existing_users.insert(user?);
+        }
+        Ok(())
+    }
+}
+
+/// The result of the check pass over a file.
+struct Checked {
+    /// The number of lines to import, excluding a last line that may be incomplete.
+    lines: u64,
+    /// The number of those lines that were recognised.
+    understood: Option<u64>,
+    half_written: bool,
+}
+
+/// Reads the file once before anything is sent, to validate it and to count its lines for the progress display. A file
+/// that cannot be read at this point is a usage error.
+async fn check_lines(source: &mut Source, now: SystemTime) -> Result<Checked, Failure> {
+    read_through(source, now).await.map_err(|failure| match failure {
+        Failure::Local(error) => Failure::Usage(format!("{error:#}")),
+        failure => failure,
+    })
+}
+
+async fn read_through(source: &mut Source, now: SystemTime) -> Result<Checked, Failure> {
+    let path = &source.path;
+    let metadata = tokio::fs::metadata(path)
+        .await
+        .map_err(|error| failed_to_read(path, error))?;
+    if !metadata.is_file() {
+        return Err(Failure::Usage(format!(
+            "{} is not a regular file; the import must read it more than once",
+            path.display()
+        )));
+    }
+    let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
+    let mut ended = true;
+    let mut before_last = None;
+    while let Some(line) = lines.next().await? {
+        ended = line.ended;
+        before_last = source.format.understood();
+        let checked = source.format.check(lines.number, &line);
+        checked.map_err(|why| lines.error(&why))?;
+    }
+    let checked = source.format.finish_check();
+    checked.map_err(|why| Failure::Usage(format!("{} {why}", source.name)))?;
+    // A modification time in the future counts as recent.
+    let age = metadata
+        .modified()
+        .ok()
+        .and_then(|changed| now.duration_since(changed).ok());
+    let half_written = !ended && source.format.may_grow() && age.unwrap_or_default() < PARTIAL_LINE_AGE_MAX;
+    Ok(Checked {
+        lines: lines.number - u64::from(half_written),
+        understood: if half_written {
+            before_last
+        } else {
+            source.format.understood()
+        },
+        half_written,
+    })
+}
+
+#[cfg(test)]
+mod tests;

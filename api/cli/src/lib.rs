@@ -1,0 +1,24 @@
+//! The commands of `quorate` that need only a client of the HTTP API. Most are thin layers over `quorate-client`.
+//!
+//! This crate links neither the server nor the storage. The parser that lists all commands is in `raft-node/src/cli`.
+//! The items here are public only for that parser, and may change in any release.
+//!
+//! Start reading at [`global`], then [`terminal::exit`] (errors and exit codes) and [`terminal::output`] (printing).
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+pub mod accounts;
+pub mod bench;
+pub mod bus;
+pub mod chat;
+pub mod cluster;
+mod follow;
+pub mod global;
+pub mod import;
+// The server's own file, so that both agree on which characters are invisible without a dependency on the server.
+#[path = "../../src/unseen.rs"]
+pub mod invisible;
+mod pagination;
+pub mod terminal;
+#[doc(hidden)]
+pub mod testing;

@@ -1,0 +1,9 @@
+//! What all commands share to talk to their caller: output, errors and exit codes, input, progress and signals.
+
+pub mod exit;
+pub(crate) mod input;
+pub mod output;
+pub(crate) mod password;
+pub(crate) mod printer;
+pub mod progress;
+pub(crate) mod signals;

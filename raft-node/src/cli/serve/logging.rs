@@ -1,0 +1,171 @@
+//! Sets up a node's logging. A dedicated thread writes the lines to standard error, so that a stalled reader (a full
+//! pipe, a hung journald) cannot delay requests and heartbeats. Lines that do not fit in the queue are dropped and
+//! counted.
+
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::io::{IsTerminal, Write};
+use std::panic::{self, PanicHookInfo};
+use std::thread;
+use std::time::Duration;
+
+use quorate_cli::terminal::exit::Failure;
+use quorate_client::secret::redact;
+use raft_node::tasks::wait_at_most;
+use serde::Deserialize;
+use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
+use tracing_subscriber::EnvFilter;
+
+/// The maximum number of queued lines. Further lines are dropped. At the default log level only a stalled reader fills
+/// the queue; a filter such as `debug` can fill it under load. `tracing_appender` limits lines, not bytes.
+const QUEUED_LINES_MAX: usize = 4096;
+/// How long to wait at exit for queued lines to be written. Longer than the time-out of `tracing_appender` itself.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The default log filter. openraft logs every failed heartbeat, and the node logs what operators need of that itself.
+const FILTER: &str = "info,openraft=error";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum LogFormat {
+    Json,
+    Text,
+}
+
+/// A guard that writes the queued lines when it is dropped, after the node has stopped.
+pub(super) struct Logging {
+    writer: Option<WorkerGuard>,
+    dropped: ErrorCounter,
+}
+
+impl Logging {
+    pub(super) fn start(format: Option<LogFormat>, filter: Option<&str>) -> Result<Self, Failure> {
+        let filter = parse_filter(filter).map_err(Failure::Usage)?;
+        let on_terminal = std::io::stderr().is_terminal();
+        let format = format.unwrap_or(if on_terminal { LogFormat::Text } else { LogFormat::Json });
+        let (lines, writer) = NonBlockingBuilder::default()
+            .lossy(true)
+            .buffered_lines_limit(QUEUED_LINES_MAX)
+            .thread_name("log-lines")
+            .finish(Redacting(std::io::stderr()));
+        let dropped = lines.error_counter();
+        let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(lines);
+        match format {
+            LogFormat::Json => builder.json().flatten_event(true).try_init(),
+            LogFormat::Text => builder.with_ansi(on_terminal).try_init(),
+        }
+        .map_err(|error| Failure::Local(anyhow::anyhow!("failed to start logging: {error}")))?;
+        panic::set_hook(Box::new(log_panic));
+        Ok(Self {
+            writer: Some(writer),
+            dropped,
+        })
+    }
+
+    /// Returns a function that reports the number of lines dropped since the start.
+    pub(super) fn count_dropped(&self) -> impl Fn() -> u64 + Send + Sync + 'static {
+        let dropped = self.dropped.clone();
+        move || dropped.dropped_lines() as u64
+    }
+}
+
+impl Drop for Logging {
+    fn drop(&mut self) {
+        let writer = self.writer.take();
+        // If the queue is full, `tracing_appender` prints a notice to standard output, which may block too.
+        wait_at_most(FLUSH_TIMEOUT, || drop(writer));
+    }
+}
+
+pub(super) fn parse_filter(filter: Option<&str>) -> Result<EnvFilter, String> {
+    EnvFilter::try_new(filter.unwrap_or(FILTER)).map_err(|error| format!("log-filter: {error}"))
+}
+
+/// A writer that removes secrets which a library or a URL has put into a log line. Each write is one whole line.
+struct Redacting<W>(W);
+
+impl<W: Write> Write for Redacting<W> {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        self.0.write_all(redact(&String::from_utf8_lossy(line)).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        self.0.flush()
+    }
+}
+
+/// Logs a panic as an ordinary log line. The default hook writes directly to standard error, and could block forever.
+fn log_panic(panic: &PanicHookInfo<'_>) {
+    let thread = thread::current();
+    let thread = thread.name().unwrap_or("?");
+    let at = panic.location().map(ToString::to_string).unwrap_or_default();
+    let text = panic.payload_as_str().unwrap_or("(the panic payload is not a string)");
+    // Captures a backtrace only if RUST_BACKTRACE is set, like the default hook.
+    let trace = Backtrace::capture();
+    let backtrace = (trace.status() == BacktraceStatus::Captured).then(|| tracing::field::display(trace));
+    tracing::error!(thread, at, backtrace, "panicked: {text}");
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use super::*;
+
+    #[derive(Clone, Default)]
+    struct Written(Arc<Mutex<Vec<u8>>>);
+
+    impl Write for Written {
+        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+            self.0.lock().expect("no writer panics").extend(bytes);
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> std::io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn a_line_loses_its_secrets_and_stays_json() {
+        let error = format!(
+            "{:?} and {:?}",
+            "https://ada:tea@a.example", "-----BEGIN PRIVATE KEY-----\ntea"
+        );
+        let mut lines = Redacting(Vec::new());
+        let line = serde_json::json!({ "error": error }).to_string();
+        lines.write_all(line.as_bytes()).expect("writing to a Vec cannot fail");
+        let line: serde_json::Value = serde_json::from_slice(&lines.0).expect("one line of JSON");
+        let error = line["error"].as_str().expect("a text");
+        assert!(error.contains("a.example") && !error.contains("tea"), "{error}");
+    }
+
+    #[test]
+    fn a_panic_is_logged_as_a_line_of_json() {
+        let written = Written::default();
+        let lines = written.clone();
+        let subscriber = tracing_subscriber::fmt()
+            .json()
+            .flatten_event(true)
+            .with_writer(move || lines.clone())
+            .finish();
+        let before = panic::take_hook();
+        panic::set_hook(Box::new(log_panic));
+        let ended = thread::Builder::new().name("unlucky".to_owned()).spawn(|| {
+            tracing::subscriber::with_default(subscriber, || panic!("the sky\nfell"));
+        });
+        let ended = ended.expect("a thread").join();
+        panic::set_hook(before);
+        assert!(ended.is_err());
+
+        let written = written.0.lock().expect("no writer panics");
+        let line: serde_json::Value = serde_json::from_slice(&written).expect("one line of JSON");
+        assert_eq!(line["level"], "ERROR");
+        assert_eq!(line["message"], "panicked: the sky\nfell");
+        assert_eq!(line["thread"], "unlucky");
+        assert!(
+            line["at"].as_str().expect("a location").contains("logging.rs:"),
+            "{line}"
+        );
+    }
+}
