@@ -8,7 +8,7 @@ use quorate_state_machine::fields;
 use raft_node::config::InvalidConfig;
 use serde::Deserialize;
 
-use super::parse_ttl;
+use super::validation::parse_ttl;
 
 /// The minimum secret length. RFC 7518, section 3.2, requires a key at least as long as the output of HS256.
 const SECRET_BYTES_MIN: usize = 32;

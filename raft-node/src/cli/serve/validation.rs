@@ -1,0 +1,228 @@
+//! Turns the settings into a node's configuration: fills in defaults, parses values, and refuses invalid combinations.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use ipnet::IpNet;
+use quorate_api::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
+use quorate_api::tls::KeyFiles;
+use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
+use quorate_state_machine::VERSION_MAX;
+use quorate_storage::state::BLOCK_CACHE_BYTES;
+use raft_node::audit::Target;
+use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
+
+use super::settings::{Auth, Search, Settings, SignUp};
+use super::{issuers, root_token};
+
+impl Settings {
+    /// Fills in the defaults and validates the resulting configuration.
+    pub(super) fn into_config(self) -> Result<Config, InvalidConfig> {
+        let id = required(self.id, "id")?;
+        let join: Vec<String> = self
+            .join
+            .iter()
+            .flat_map(|urls| urls.split(','))
+            .map(|url| url.trim_end_matches('/').to_owned())
+            .collect();
+        let initial_cluster = match self.initial_cluster {
+            None if !join.is_empty() => Vec::new(),
+            listed => config::parse_initial_cluster(&required(listed, "initial-cluster")?)?,
+        };
+        let (client_addr, peer_addr) = (
+            required(self.client_addr, "client-addr")?,
+            required(self.peer_addr, "peer-addr")?,
+        );
+        let tls = Tls {
+            client: key_files("", self.tls_cert, self.tls_key)?,
+            peer: peer_files(self.peer_tls_cert, self.peer_tls_key, self.peer_tls_ca)?,
+            optional: self.tls_optional.unwrap_or(false),
+            ca_file: None,
+        };
+        let scheme = match tls.client.is_some() && !tls.optional {
+            true => "https",
+            false => "http",
+        };
+        // If the id is not in the initial cluster, `config.check()` below reports that.
+        let own = initial_cluster.iter().find(|member| member.id == id).cloned();
+        let (own_url, own_peer) = match own {
+            Some(member) => (member.client_url, member.peer_addr),
+            None => (format!("{scheme}://{client_addr}"), peer_addr.to_string()),
+        };
+        let advertise_client_url = self.advertise_client_url.unwrap_or(own_url);
+        let root_token = root_token::find(
+            self.root_token_file.as_deref(),
+            std::env::var(root_token::VARIABLE).ok(),
+        )?;
+        let session_ttl_ms = self.session_ttl.map_or(Ok(SESSION_TTL_MS), |text| parse_ttl(&text))?;
+        let (enforced, sign_up_open) = (self.auth == Some(Auth::On), self.sign_up == Some(SignUp::Open));
+        if sign_up_open && !enforced {
+            return Err(InvalidConfig(
+                "sign-up: `open` needs `--auth on`; without it everybody is the administrator".to_owned(),
+            ));
+        }
+        let issuers = issuers::parse(self.issuer.unwrap_or_default())?;
+        let cors_origins = self.cors_origin.iter().flatten().map(|text| parse_origin(text));
+        let cors_origins: Vec<String> = cors_origins.collect::<Result<_, _>>()?;
+        if !cors_origins.is_empty() && !enforced {
+            return Err(InvalidConfig(
+                "cors-origin: it needs `--auth on`; without it, those web pages could act as root".to_owned(),
+            ));
+        }
+        if !issuers.is_empty() && !enforced {
+            return Err(InvalidConfig(
+                "issuer: it needs `--auth on`; without it nobody has to sign in".to_owned(),
+            ));
+        }
+        let trusted_proxies = parse_networks("trusted-proxy", self.trusted_proxy)?;
+        let audit = self.audit.map(parse_audit).transpose()?;
+        let round_trip_ms = self.round_trip_ms.unwrap_or(0);
+        if round_trip_ms > ROUND_TRIP_MS_MAX {
+            return Err(InvalidConfig(format!(
+                "round-trip-ms: {round_trip_ms} is more than {ROUND_TRIP_MS_MAX}; place the nodes closer together"
+            )));
+        }
+        let timers = Timers::of_round_trip(round_trip_ms);
+        let config = Config {
+            id,
+            data_dir: required(self.data_dir, "data-dir")?,
+            client_addr,
+            peer_addr,
+            advertise_client_url: advertise_client_url.trim_end_matches('/').to_owned(),
+            advertise_peer_addr: self.advertise_peer_addr.unwrap_or(own_peer),
+            initial_cluster,
+            join,
+            log_bytes_max: self.log_bytes_max.unwrap_or(config::LOG_BYTES_MAX),
+            log_age_max_s: self.log_age_max_s.unwrap_or(config::LOG_AGE_MAX_S),
+            journal_age_max_s: self.journal_age_max_s.unwrap_or(config::JOURNAL_AGE_MAX_S),
+            journal_changes_max: self.journal_changes_max.unwrap_or(config::JOURNAL_CHANGES_MAX),
+            disk_free_min: self.disk_free_min.unwrap_or(config::DISK_FREE_MIN),
+            block_cache_bytes: self.block_cache_bytes.unwrap_or(BLOCK_CACHE_BYTES as u64),
+            verify_interval_s: self.verify_interval_s.unwrap_or(config::VERIFY_INTERVAL_S),
+            user_rate_limit: self.user_rate_limit.unwrap_or(0),
+            user_rate_burst: self.user_rate_burst.unwrap_or(0),
+            file_bytes_max: self.file_bytes_max.unwrap_or(FILE_BYTES_MAX),
+            file_quota: self.file_quota.unwrap_or(FILE_QUOTA_BYTES),
+            search: self.search != Some(Search::Off),
+            heartbeat_interval_ms: self.heartbeat_interval_ms.unwrap_or(timers.heartbeat_interval_ms),
+            election_timeout_min_ms: self.election_timeout_min_ms.unwrap_or(timers.election_timeout_min_ms),
+            election_timeout_max_ms: self.election_timeout_max_ms.unwrap_or(timers.election_timeout_max_ms),
+            cluster_version_max: self.cluster_version_max.unwrap_or(VERSION_MAX),
+            insecure_listen: self.insecure_listen.unwrap_or(false),
+            accounts: Accounts {
+                enforced,
+                root_token,
+                sign_up_open,
+                session_ttl_ms,
+                issuers,
+                cors_origins,
+                trusted_proxies,
+                outgoing_allowed: parse_networks("outgoing-allow", self.outgoing_allow)?,
+                push_contact: self.push_contact.map(parse_contact).transpose()?,
+            },
+            tls,
+            audit,
+        };
+        config.check()?;
+        Ok(config)
+    }
+}
+
+/// Requires a certificate and its key to be given together or not at all. `of` is the prefix of the settings' names.
+fn key_files(of: &str, cert: Option<PathBuf>, key: Option<PathBuf>) -> Result<Option<KeyFiles>, InvalidConfig> {
+    match (cert, key) {
+        (None, None) => Ok(None),
+        (cert, key) => Ok(Some(KeyFiles {
+            cert: required(cert, &format!("{of}tls-cert"))?,
+            key: required(key, &format!("{of}tls-key"))?,
+        })),
+    }
+}
+
+fn peer_files(
+    cert: Option<PathBuf>,
+    key: Option<PathBuf>,
+    ca: Option<PathBuf>,
+) -> Result<Option<PeerFiles>, InvalidConfig> {
+    match (key_files("peer-", cert, key)?, ca) {
+        (None, None) => Ok(None),
+        (own, ca) => Ok(Some(PeerFiles {
+            own: required(own, "peer-tls-cert")?,
+            ca: required(ca, "peer-tls-ca")?,
+        })),
+    }
+}
+
+fn parse_origin(text: &str) -> Result<String, InvalidConfig> {
+    origin_of(text).map_err(|why| InvalidConfig(format!("cors-origin: {text:?}: {why}")))
+}
+
+fn parse_audit(path: PathBuf) -> Result<Target, InvalidConfig> {
+    match path.as_os_str().as_encoded_bytes() {
+        b"" => Err(InvalidConfig(
+            "audit: it is empty; give a file, or `-` for standard output".to_owned(),
+        )),
+        b"-" => Ok(Target::StandardOutput),
+        _ => Ok(Target::File(path)),
+    }
+}
+
+/// Checks that the push contact is a `mailto:` or `https:` URI, as RFC 8292, section 2.1, asks.
+fn parse_contact(text: String) -> Result<String, InvalidConfig> {
+    let mail = text.strip_prefix("mailto:").filter(|address| address.contains('@'));
+    match mail.or(text.strip_prefix("https://")) {
+        Some(rest) if (1..=255).contains(&rest.len()) && rest.bytes().all(|byte| byte.is_ascii_graphic()) => Ok(text),
+        _ => Err(InvalidConfig(format!(
+            "push-contact: {text:?} is not a contact such as mailto:ops@example.org or https://example.org"
+        ))),
+    }
+}
+
+fn parse_networks(setting: &str, texts: Option<Vec<String>>) -> Result<Vec<IpNet>, InvalidConfig> {
+    texts
+        .iter()
+        .flatten()
+        .map(|text| parse_network(setting, text))
+        .collect()
+}
+
+/// Parses a network in CIDR notation. A plain address is a network of that one address.
+fn parse_network(setting: &str, text: &str) -> Result<IpNet, InvalidConfig> {
+    let network = text.parse().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
+    network.map_err(|_| {
+        InvalidConfig(format!(
+            "{setting}: {text:?} is not an IP address or a network such as 10.0.0.0/8 or fd00::/8"
+        ))
+    })
+}
+
+/// Parses a whole number with the unit `s`, `m`, `h` or `d`, and returns milliseconds.
+pub(super) fn parse_ttl(text: &str) -> Result<u64, InvalidConfig> {
+    let unit_ms = |unit| match unit {
+        "s" => Some(1000_u64),
+        "m" => Some(60 * 1000),
+        "h" => Some(60 * 60 * 1000),
+        "d" => Some(24 * 60 * 60 * 1000),
+        _ => None,
+    };
+    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
+    let number = text[..digits].parse::<u64>().ok();
+    number
+        .zip(unit_ms(&text[digits..]))
+        .and_then(|(number, unit_ms)| number.checked_mul(unit_ms))
+        .ok_or_else(|| {
+            InvalidConfig(format!(
+                "session-ttl: {text:?} is not a time such as 90s, 15m, 12h or 30d"
+            ))
+        })
+}
+
+fn required<T>(value: Option<T>, name: &str) -> Result<T, InvalidConfig> {
+    value.ok_or_else(|| {
+        let upper = name.to_uppercase().replace('-', "_");
+        InvalidConfig(format!(
+            "{name} is missing: give --{name}, QUORATE_{upper}, or {} in the file",
+            upper.to_lowercase()
+        ))
+    })
+}
