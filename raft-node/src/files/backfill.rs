@@ -27,7 +27,8 @@ use crate::raft::quorum::{each_has_quorum, has_quorum};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of parallel copies. It is far below the node's limit, because uploads need the rest.
 const COPIES_AT_ONCE: usize = 8;
-/// The minimum pause after a full scan. The pause is `RESCAN_PAUSE_FACTOR` as long as the scan took, up to `RESCAN_PAUSE_MAX`.
+/// The minimum pause after a full scan. The pause is `RESCAN_PAUSE_FACTOR` as long as the scan took, up to
+/// `RESCAN_PAUSE_MAX`.
 const RESCAN_PAUSE_MIN: Duration = Duration::from_secs(2);
 const RESCAN_PAUSE_MAX: Duration = Duration::from_mins(5);
 const RESCAN_PAUSE_FACTOR: u32 = 3;

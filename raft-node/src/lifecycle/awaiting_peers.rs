@@ -1,5 +1,6 @@
-//! What the HTTP API serves while a restored node waits for the other nodes (see [`crate::lifecycle::bootstrap_from_state`]). Probes and
-//! `quorate doctor` get answers, as from a node with an empty directory. Everything else gets 503.
+//! What the HTTP API serves while a restored node waits for the other nodes (see
+//! [`crate::lifecycle::bootstrap_from_state`]). Probes and `quorate doctor` get answers, as from a node with an empty
+//! directory. Everything else gets 503.
 
 use std::time::Instant;
 

@@ -10,7 +10,8 @@ const RESERVE: u64 = 1536;
 /// The minimum limit for uploads and for downloads. One user may take a quarter of each, which must be at least one.
 const TRANSFERS_MIN: usize = 4;
 
-/// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and warns.
+/// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and
+/// warns.
 pub(crate) fn fit_limits(limits: &mut Limits) {
     let Some(limit) = raise_or_warn() else { return };
     let wanted = required_limit(limits);

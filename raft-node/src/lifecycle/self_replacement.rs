@@ -34,9 +34,9 @@ pub(crate) struct NoCluster;
 
 /// Chooses the node's id and returns the updated configuration. With a new id, the node joins instead of bootstrapping.
 ///
-/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`mark_if_id_must_change`]
-/// marks its directory, and the next start takes a new id. A directory without that marker keeps its id, because it may
-/// belong to a member that its leader has not contacted yet.
+/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it,
+/// [`mark_if_id_must_change`] marks its directory, and the next start takes a new id. A directory without that marker
+/// keeps its id, because it may belong to a member that its leader has not contacted yet.
 pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     check(&config)?;
     let others = config.initial_cluster.iter().filter(|member| member.id != config.id);

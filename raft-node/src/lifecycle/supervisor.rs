@@ -1,7 +1,7 @@
 //! Notifies systemd that this process has started, what its status is, that it is stopping, and that it is alive.
 //!
-//! The protocol is `sd_notify(3)`: datagrams of `NAME=VALUE` lines to the socket that `NOTIFY_SOCKET` names. Without that
-//! variable nothing is sent.
+//! The protocol is `sd_notify(3)`: datagrams of `NAME=VALUE` lines to the socket that `NOTIFY_SOCKET` names. Without
+//! that variable nothing is sent.
 
 use std::convert::Infallible;
 use std::ffi::{OsStr, OsString};

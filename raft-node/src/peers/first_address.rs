@@ -1,5 +1,5 @@
-//! Connects to the first of a name's addresses that answers (RFC 8305). An address that drops packets, such as a filtered
-//! IPv6 address or a leftover record, must not use up the time of the dial.
+//! Connects to the first of a name's addresses that answers (RFC 8305). An address that drops packets, such as a
+//! filtered IPv6 address or a leftover record, must not use up the time of the dial.
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,7 +1,8 @@
 //! Back-pressure for commands that fill a log entry alone.
 //!
-//! They are proposed one at a time, and each is followed by a pause. So they never fill the proposer's queue, small commands
-//! wait behind at most one of them, and the disks have time for flushes and compactions. A slower disk makes the pauses longer.
+//! They are proposed one at a time, and each is followed by a pause. So they never fill the proposer's queue, small
+//! commands wait behind at most one of them, and the disks have time for flushes and compactions. A slower disk makes
+//! the pauses longer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,8 +17,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
 pub(crate) struct LargeCommands {
-    /// When the next command may start. The lock is fair, and is held while a command is proposed. The budgets for bodies and
-    /// for forwarded requests bound how many commands wait for it.
+    /// When the next command may start. The lock is fair, and is held while a command is proposed. The budgets for
+    /// bodies and for forwarded requests bound how many commands wait for it.
     next_start: Arc<Mutex<Instant>>,
 }
 

@@ -44,11 +44,10 @@ pub(super) async fn with_retries<T, F: Future<Output = Result<T, Error>>>(
     }
 }
 
-/// Returns whether the error is transient, so that a retry may succeed. The `transport` and `answer` modules assign the
-/// error kinds.
+/// Returns whether the error is transient, so that a retry may succeed. The `transport` and `response` modules assign
+/// the error kinds.
 pub(super) fn is_transient(error: &Error) -> bool {
     use HttpErrorKind::{Connect, Interrupted, Request, Timeout};
-    use quorate_cli::terminal::output::Format;
     matches!(kind(error), Some(Connect | Interrupted | Request | Timeout))
 }
 
@@ -72,6 +71,8 @@ mod tests {
     use std::cell::Cell;
 
     use tokio::time::Instant;
+
+    use quorate_cli::terminal::output::Format;
 
     use super::*;
 

@@ -14,7 +14,7 @@ const NOT_FOUND: u8 = 127;
 const NOT_RUNNABLE: u8 = 126;
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct RunChild {
+pub struct RunChild {
     /// Process id of the parent; the command is killed when the parent exits
     #[arg(long)]
     parent: i32,

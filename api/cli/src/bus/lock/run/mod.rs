@@ -1,8 +1,8 @@
 //! `quorate lock run`: runs a command while holding a lock, and stops the command before the lock expires.
 //!
-//! Start reading at [`Run::run`], then `bounds` (when to stop the command) and `tenure` (how to stop it). `elect` uses
-//! both too. Two more processes of this binary, `child` and `watchdog`, ensure that the command does not outlive `run`
-//! itself.
+//! Start reading at [`Run::run`], then `timing` (when to stop the command) and `supervisor` (how to stop it). `elect`
+//! uses both too. Two more processes of this binary, `child` and `watchdog`, ensure that the command does not outlive
+//! `run` itself.
 
 mod child;
 pub(crate) mod clock;

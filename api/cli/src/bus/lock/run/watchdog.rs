@@ -21,7 +21,7 @@ const DONE: &str = "done";
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct RunWatchdog {}
+pub struct RunWatchdog {}
 
 impl RunWatchdog {
     pub(crate) fn run(self) -> Result<(), Failure> {
