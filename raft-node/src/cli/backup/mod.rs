@@ -3,8 +3,6 @@
 //! A backup is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
 //! backup without a manifest is unfinished, and is never treated as complete.
 
-mod attachments;
-mod authors;
 mod bucket;
 mod cipher;
 mod clocks;
@@ -17,7 +15,6 @@ mod folder;
 mod interrupt;
 mod list;
 mod manifest;
-mod old_room;
 mod response;
 mod restore;
 mod retention;

@@ -1,5 +1,9 @@
 //! Restores one room into a running cluster, by writing its messages as JSON lines and importing that file.
 
+mod attachments;
+mod authors;
+mod old_room;
+
 use std::fs::{File, Permissions};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -18,11 +22,11 @@ use quorate_storage::state::inspect_checkpoint;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::attachments::Attachments;
-use super::authors::Authors;
+use self::attachments::Attachments;
+use self::authors::Authors;
+use self::old_room::{OldMember, OldRoom, write_pages};
 use super::folder::Folder;
 use super::interrupt::or_interrupted;
-use super::old_room::{OldMember, OldRoom, write_pages};
 use super::restore::unpack;
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that

@@ -9,8 +9,8 @@ use quorate_client::{Client, Upload};
 use quorate_state_machine::files::{File, FileId, unpack};
 use quorate_state_machine::{Fatal, Message};
 
-use super::contents::{self, ExtractTo};
-use super::folder::Folder;
+use crate::cli::backup::contents::{self, ExtractTo};
+use crate::cli::backup::folder::Folder;
 
 #[derive(Debug, Default)]
 pub(super) struct Attachments {
