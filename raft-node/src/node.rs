@@ -30,32 +30,32 @@ use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::backups::Backups;
-use crate::changes::shown::Changes;
+use crate::backup::checkpoints::Backups;
 use crate::clock::{Clock, WallClock};
-use crate::cluster_time::ClusterTime;
-use crate::compaction::wanted::CompactionTrigger;
+use crate::cluster::failover::Failover;
+use crate::cluster::leadership::contact::LeaderContact;
+use crate::cluster::reconfiguration::progress::Changes;
+use crate::cluster::reports::Reports;
+use crate::cluster::round_trips::RoundTrips;
+use crate::cluster::state_hashes::StateHashes;
+use crate::cluster::time::ClusterTime;
+use crate::cluster::versions::Supported;
 use crate::config::Tls;
 use crate::disk::guard::DiskGuard;
-use crate::failover::Failover;
 use crate::files::{self, Files};
-use crate::leadership::contact::LeaderContact;
 use crate::peers::admin::{AdminReply, AdminRequest};
 use crate::peers::connection::CallError;
-use crate::peers::followed::Sent;
+use crate::peers::follower_acks::Sent;
 use crate::peers::frame::{Blob, ForwardError, Reply, Request};
+use crate::peers::gossip::Gossip;
 use crate::peers::{MemberList, Pool, Purpose};
-use crate::proposer::{ProposeError, Proposer};
-use crate::read_index::{ReadIndex, ReadIndexError};
-use crate::reports::Reports;
-use crate::round_trips::RoundTrips;
-use crate::state_hashes::StateHashes;
-use crate::state_machine::AppliedState;
-pub use crate::state_machine::Raft;
-use crate::types::{DataMetrics, ServerMetrics, to_stored_log_id};
-use crate::versions::Supported;
-use crate::watchers::Watchers;
-use crate::whispers::Gossip;
+use crate::raft::compaction::trigger::CompactionTrigger;
+use crate::raft::proposer::{ProposeError, Proposer};
+use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
+use crate::raft::state_machine::AppliedState;
+pub use crate::raft::state_machine::Raft;
+use crate::raft::types::{DataMetrics, ServerMetrics, to_stored_log_id};
+use crate::raft::watchers::Watchers;
 
 /// The delay between a request's attempts while there is no leader or the leader is unreachable.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
@@ -310,7 +310,8 @@ impl<S: StateStore> NodeCore<S> {
             let membership = self.server.borrow_watched().membership_config.clone();
             membership.membership().get_joint_config().clone()
         };
-        match self.pool.followed.by_majority(since, self.book.id, voters).await {
+        let (acks, within) = (&self.pool.followed, round_timeout(self.round_trips.expected()));
+        match acks.wait_for_majority(since, self.book.id, within, voters).await {
             true => Ok(log_id),
             false => Err("no majority confirmed the leader in time".to_owned()),
         }

@@ -18,11 +18,13 @@ use quorate_storage::log::{LogId, Vote};
 use quorate_storage::transfer::{Chunk, Manifest};
 
 use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
+use super::confirmed::Progress;
 use super::files::{FileReply, FileRequest};
-use crate::membership::{to_entry, to_record};
-use crate::reports::Report;
-use crate::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
-use crate::versions::Supported;
+use crate::cluster::versions::Supported;
+use crate::raft::membership::{to_entry, to_record};
+use crate::raft::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
+
+pub use crate::released::frame_names::*;
 
 /// The oldest protocol version that this build supports.
 ///
@@ -53,7 +55,7 @@ pub enum Purpose {
     Bootstrap,
     /// Snapshots, for nodes that need entries that were purged from the log.
     Snapshot,
-    /// Gossip, which may be lost (see `whispers`). Used from cluster version 4 on.
+    /// Gossip, which may be lost (see `gossip`). Used from cluster version 4 on.
     News,
     /// The contents of users' files. Used from cluster version 4 on.
     Files,
@@ -125,12 +127,12 @@ pub enum Request {
     },
     /// A vote request in an election that was started because the leader's process is gone (see `failover`).
     FailoverVote(WireVoteRequest),
-    /// A batch of gossip (see `whispers`).
+    /// A batch of gossip (see `gossip`).
     Whisper {
         news: Vec<Blob>,
     },
     File(FileRequest),
-    /// Asks for the peer's report (see `reports`).
+    /// Asks for the peer's report (see `cluster::reports`).
     Report,
     /// Announces that the sender must not take part in the cluster any more, and is exiting (see `refusal`).
     Refused {
@@ -173,6 +175,19 @@ pub enum Reply {
     Report(Report),
     /// The reply to `Request::Refused`.
     RefusalReceived,
+}
+
+/// What a node regularly tells the other members about itself.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Report {
+    /// The machine's own clock, uncorrected.
+    pub(crate) wall_ms: u64,
+    pub(crate) applied: Option<LogId>,
+    /// Why the node is behind, or `None` if it is up to date.
+    pub(crate) behind: Option<String>,
+    /// The progress that each member has confirmed, by store id.
+    pub(crate) confirmed: BTreeMap<u128, Progress>,
 }
 
 /// The reply to `LostLeader`: whether the answering node has lost that leader too, and where its log ends. The log
@@ -467,7 +482,7 @@ pub fn transfer_from_raft(request: &TransferLeaderRequest<TypeConfig>) -> Reques
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Entry, EntryPayload, Payload};
+    use crate::raft::types::{Entry, EntryPayload, Payload};
 
     #[test]
     fn an_append_travels_and_keeps_its_bytes() {

@@ -3,23 +3,19 @@
 //! A backup is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
 //! backup without a manifest is unfinished, and is never treated as complete.
 
-mod answer;
-mod attachments;
-mod authors;
 mod bucket;
-mod check;
 mod cipher;
 mod clocks;
 mod contents;
 mod copy;
 mod create;
+mod destination;
 mod directory;
 mod folder;
 mod interrupt;
 mod list;
 mod manifest;
-mod old_room;
-mod place;
+mod response;
 mod restore;
 mod retention;
 mod retry;
@@ -28,18 +24,19 @@ mod schedule;
 mod settings;
 mod transport;
 mod unschedule;
+mod verify;
 
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Subcommand;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 
 use self::cipher::Key;
-use self::place::Destination;
+use self::destination::Destination;
 pub(super) use self::restore::{chown_to_dir_owner, next_steps};
-use super::exit::Failure;
-use super::output::Output;
 
 const EXAMPLES: &str = "\
 PLACE is where the backups are stored: a directory, or s3://BUCKET/PREFIX. For a bucket, set
@@ -78,7 +75,7 @@ pub(crate) enum Backup {
     /// Back up a running cluster. If the backup is interrupted, run the command again to resume it
     Create(create::Create),
     /// Check a backup for damage by reading all of it and verifying its checksums
-    Verify(check::Verify),
+    Verify(verify::Verify),
     /// List the backups in a directory or bucket, oldest first
     List(list::List),
     /// Restore a backup into a data directory for a new cluster, or restore one room into a running cluster
@@ -157,21 +154,6 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// Formats a size for people, such as `1.5 GiB`.
-pub(super) fn format_size(bytes: u64) -> String {
-    let mut value = bytes as f64;
-    for unit in ["bytes", "KiB", "MiB", "GiB"] {
-        if value < 1024.0 {
-            return match unit {
-                "bytes" => format!("{bytes} bytes"),
-                _ => format!("{value:.1} {unit}"),
-            };
-        }
-        value /= 1024.0;
-    }
-    format!("{value:.1} TiB")
-}
-
 /// Returns a node's description of a backup that it holds, for tests.
 #[cfg(test)]
 fn test_backup(cluster_id: &str) -> quorate_client::wire::Backup {
@@ -191,6 +173,8 @@ fn test_backup(cluster_id: &str) -> quorate_client::wire::Backup {
 
 #[cfg(test)]
 mod tests {
+    use quorate_cli::terminal::output::format_size;
+
     use super::*;
 
     #[test]

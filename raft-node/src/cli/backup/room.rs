@@ -1,5 +1,9 @@
 //! Restores one room into a running cluster, by writing its messages as JSON lines and importing that file.
 
+mod attachments;
+mod authors;
+mod old_room;
+
 use std::fs::{File, Permissions};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -7,6 +11,10 @@ use std::path::Path;
 
 use anyhow::Context;
 use jiff::Timestamp;
+use quorate_api::new_name;
+use quorate_cli::import;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
@@ -14,15 +22,12 @@ use quorate_storage::state::inspect_checkpoint;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::attachments::Attachments;
-use super::authors::Authors;
+use self::attachments::Attachments;
+use self::authors::Authors;
+use self::old_room::{OldMember, OldRoom, write_pages};
 use super::folder::Folder;
 use super::interrupt::or_interrupted;
-use super::old_room::{OldMember, OldRoom, write_pages};
 use super::restore::unpack;
-use crate::cli::exit::Failure;
-use crate::cli::import;
-use crate::cli::output::{Output, escape_text};
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
 /// it created.
@@ -69,7 +74,7 @@ pub(super) async fn restore(
         target.create_room(&old.room).await?;
         let left_out = target.add_members(&old.members).await?;
         // The import prints its summary last. Finish the room even if printing fails.
-        let printed = match import::jsonl(client, &lines, target.name, output).await {
+        let printed = match import::jsonl(client, &lines, target.name, new_name::refusal, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };

@@ -1,0 +1,154 @@
+//! Chooses the sender names for the messages of a restored room. An import identifies senders by name, but a name may
+//! belong to another user by now. That user could then edit messages that somebody else wrote.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use jiff::Timestamp;
+use quorate_cli::terminal::exit::Failure;
+use quorate_client::{Client, wire};
+use quorate_state_machine::limits::NAME_BYTES_MAX;
+use quorate_state_machine::{Message, UserId};
+use quorate_storage::state::inspect_checkpoint;
+
+use super::old_room::{created_at_ms, is_same_user};
+
+/// The maximum number of users that the API accepts in one lookup.
+const USERS_AT_ONCE: usize = 100;
+
+/// A sender's user id, and their name in the backup.
+type Author = (u64, String);
+
+/// The senders in the restored room, and the new names of those who need one.
+#[derive(Debug, Default)]
+pub(super) struct Authors {
+    seen: BTreeSet<Author>,
+    renamed: BTreeMap<Author, String>,
+}
+
+impl Authors {
+    /// Records the sender of a message, and returns the name under which the message is imported.
+    pub(super) fn name_of(&mut self, message: &Message) -> String {
+        let id = message.sender_id.0.unwrap_or(UserId::ROOT).0;
+        let author = (id, message.sender.clone());
+        if let Some(name) = self.renamed.get(&author) {
+            return name.clone();
+        }
+        let name = author.1.clone();
+        if id != UserId::ROOT.0 {
+            self.seen.insert(author);
+        }
+        name
+    }
+
+    /// Looks up each sender in the running cluster, and decides which ones need a new name. For a deleted sender, the
+    /// import creates a user with the old name, or with a longer name if the old one is taken.
+    ///
+    /// `begun` is the start time of an interrupted attempt at this restore. Users created since then count as created
+    /// by that attempt.
+    pub(super) async fn look_up(
+        &mut self,
+        client: &Client,
+        state: &Path,
+        begun: Option<Timestamp>,
+    ) -> Result<(), Failure> {
+        let met: Vec<Author> = self.seen.iter().cloned().collect();
+        for some in met.chunks(USERS_AT_ONCE) {
+            let ids: Vec<u64> = some.iter().map(|(id, _)| *id).collect();
+            let old = inspect_checkpoint(state, |view, _| created_at_ms(view, &ids)).map_err(Failure::local)?;
+            let old = old.map_err(Failure::Local)?;
+            let users = client.find_users(&[], &ids).await?;
+            for author in some {
+                let (id, name) = author;
+                let account = old
+                    .get(id)
+                    .and_then(|created_at_ms| users.iter().find(|user| is_same_user(user, *id, *created_at_ms)));
+                if account.is_some_and(|user| user.user == *name) {
+                    continue;
+                }
+                let named = match client.user(name).await {
+                    Ok(user) => Some(user),
+                    Err(error) if error.code() == Some("not_found") => None,
+                    Err(error) => return Err(error.into()),
+                };
+                if let Some(new) = new_name(author, account, named.as_ref(), begun) {
+                    self.renamed.insert(author.clone(), new);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the old and the new name of each renamed sender.
+    pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.renamed.iter().map(|((_, old), new)| (old.as_str(), new.as_str()))
+    }
+}
+
+/// Returns the name to import a sender under, or `None` if the old name works. `account` is the sender's user, if it
+/// still exists. `named` is the user that the old name resolves to.
+fn new_name(
+    (id, name): &Author,
+    account: Option<&wire::User>,
+    named: Option<&wire::User>,
+    begun: Option<Timestamp>,
+) -> Option<String> {
+    let is_ours = |user: &wire::User| {
+        let created_at = user.created_at.parse::<Timestamp>().ok();
+        begun
+            .zip(created_at)
+            .is_some_and(|(begun, created_at)| created_at >= begun)
+    };
+    match (account, named) {
+        (Some(account), Some(named)) if account.id == named.id => None,
+        (Some(account), _) => Some(account.user.clone()),
+        (None, Some(named)) if !is_ours(named) => Some(with_id_suffix(name, *id)),
+        (None, _) => None,
+    }
+}
+
+fn with_id_suffix(name: &str, id: u64) -> String {
+    let mut end = name.len().min(NAME_BYTES_MAX - format!("-{id}").len());
+    while !name.is_char_boundary(end) {
+        end -= 1;
+    }
+    format!("{}-{id}", &name[..end])
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::names;
+    use serde_json::json;
+
+    use super::*;
+
+    fn user(name: &str, id: u64, created_at: &str) -> wire::User {
+        let user = json!({"user": name, "id": id, "display_name": name, "created_at": created_at, "rev": 1});
+        serde_json::from_value(user).expect("a user")
+    }
+
+    #[test]
+    fn a_name_taken_by_another_user_is_not_reused() {
+        let begun = "2026-01-02T00:00:00Z".parse().ok();
+        let (before, after) = ("2026-01-01T00:00:00.000Z", "2026-01-02T00:00:01.000Z");
+        let bob = (7, "bob".to_owned());
+        let new = |account: Option<wire::User>, named: Option<wire::User>| {
+            new_name(&bob, account.as_ref(), named.as_ref(), begun)
+        };
+        let robert = || Some(user("robert", 7, before));
+        assert_eq!(new(robert(), robert()), None, "the old name resolves to the same user");
+        let other = || Some(user("bob", 9, before));
+        assert_eq!(new(robert(), other()).as_deref(), Some("robert"));
+        assert_eq!(new(robert(), None).as_deref(), Some("robert"));
+        assert_eq!(new(None, other()).as_deref(), Some("bob-7"));
+        assert_eq!(new(None, None), None, "the import creates the user");
+        assert_eq!(new(None, Some(user("bob", 9, after))), None, "this restore created it");
+    }
+
+    #[test]
+    fn a_suffixed_name_is_valid() {
+        let name = with_id_suffix(&"é".repeat(64), u64::MAX);
+        names::check("user", &name).expect("a name");
+        assert!(name.ends_with(&format!("é-{}", u64::MAX)));
+    }
+}

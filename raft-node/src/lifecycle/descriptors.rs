@@ -1,0 +1,110 @@
+//! Budgets the process's file descriptors. Every connection needs one, and a node exits if it cannot open a log file.
+//! So clients, notifications and hooks get only what remains of the limit after a reserve.
+
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use quorate_api::Limits;
+
+/// Descriptors reserved for the node itself: up to 256 peer connections, 784 RocksDB files, a snapshot transfer, DNS
+/// look-ups, a few hundred files of the search index, and sockets that are being refused.
+const RESERVE: u64 = 1536;
+/// The minimum limit for uploads and for downloads. One user may take a quarter of each, which must be at least one.
+const TRANSFERS_MIN: usize = 4;
+
+/// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and
+/// warns.
+pub(crate) fn fit_limits(limits: &mut Limits) {
+    let Some(limit) = raise_or_warn() else { return };
+    let wanted = required_limit(limits);
+    if limit < wanted {
+        shrink(limits, limit);
+        tracing::warn!(
+            limit,
+            wanted,
+            connections_max = limits.connections_max,
+            outgoing_max = limits.outgoing_max(),
+            "the limit of open files is low, so this node admits fewer connections; raise it (ulimit -n, LimitNOFILE=)"
+        );
+    }
+}
+
+/// Returns the open-file limit that `limits` needs. An upload or a download needs a file in addition to its connection.
+/// An outgoing connection briefly has a second socket while it tries IPv4 and IPv6, or replaces an idle connection.
+pub(crate) fn required_limit(limits: &Limits) -> u64 {
+    (limits.connections_max + limits.uploads_max + limits.downloads_max + 2 * limits.outgoing_max()) as u64 + RESERVE
+}
+
+/// Scales all client limits down by the same factor to fit `limit`. The reserve takes at most three quarters of
+/// `limit`.
+fn shrink(limits: &mut Limits, limit: u64) {
+    let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), required_limit(limits) - RESERVE);
+    let scaled = |bound: usize| usize::try_from(bound as u64 * available / needed).unwrap_or(bound);
+    limits.connections_max = scaled(limits.connections_max);
+    limits.streams_max = scaled(limits.streams_max);
+    limits.waits_max = scaled(limits.waits_max);
+    limits.uploads_max = scaled(limits.uploads_max).max(TRANSFERS_MIN);
+    limits.downloads_max = scaled(limits.downloads_max).max(TRANSFERS_MIN);
+}
+
+/// Raises the soft limit to the hard one, and warns if `connections_max` and the reserve together exceed it.
+pub fn raise_for_connections(connections_max: usize) {
+    let wanted = connections_max as u64 + RESERVE;
+    if let Some(limit) = raise_or_warn().filter(|limit| *limit < wanted) {
+        tracing::warn!(
+            limit,
+            wanted,
+            "the limit of open files is too low for all connections; raise it (ulimit -n, LimitNOFILE=)"
+        );
+    }
+}
+
+/// Raises the soft limit to the hard one and returns it.
+///
+/// # Errors
+/// Fails if the system refuses. The limit is then unchanged.
+pub fn raise() -> nix::Result<u64> {
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    if soft < hard {
+        setrlimit(Resource::RLIMIT_NOFILE, hard, hard)?;
+    }
+    Ok(hard)
+}
+
+/// Returns the soft limit.
+pub(crate) fn limit() -> Option<u64> {
+    getrlimit(Resource::RLIMIT_NOFILE).ok().map(|(soft, _)| soft)
+}
+
+fn raise_or_warn() -> Option<u64> {
+    if let Err(error) = raise() {
+        tracing::warn!(%error, "failed to raise the limit of open files");
+    }
+    limit()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_soft_limit_becomes_the_hard_one() {
+        let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE).expect("the limits can be read");
+        setrlimit(Resource::RLIMIT_NOFILE, hard.min(512), hard).expect("a soft limit can be lowered");
+        assert_eq!(raise(), Ok(hard));
+        assert_eq!(getrlimit(Resource::RLIMIT_NOFILE), Ok((hard, hard)));
+    }
+
+    #[test]
+    fn shrunk_limits_keep_the_reserve() {
+        for (limit, reserve) in [(1024, 760), (4096, RESERVE), (16_384, RESERVE)] {
+            let mut limits = Limits::default();
+            shrink(&mut limits, limit);
+            let of_clients = limits.connections_max + limits.uploads_max + limits.downloads_max;
+            let taken = (of_clients + 2 * limits.outgoing_max()) as u64;
+            assert!(
+                (limit - reserve - 16..=limit - reserve).contains(&taken),
+                "{taken} of {limit}"
+            );
+            assert!(limits.streams_max < limits.connections_max && limits.uploads_max >= TRANSFERS_MIN);
+        }
+    }
+}
