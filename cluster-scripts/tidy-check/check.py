@@ -18,6 +18,8 @@ EXEMPT = re.compile(r"jepsen-like-tests/released/|.*/test/released/|.*/released\
 COMMENT = re.compile(r"(?:^|\s)(?://|#\s|/?\*+\s)(.*)")
 PRONOUN = re.compile(r"\b(?:he|him|his|himself|she|her|herself|whoever)\b", re.IGNORECASE)
 DEFINITION = re.compile(r"\b(?:struct|enum|trait|type|class|interface|mod|fn|function|def) (\w+)")
+# Programs implement this method of the released trait `Replica`, so it cannot have an alias.
+RELEASED_METHOD = "fn whispers(&self)"
 # Names that no type, module or function may have, and what to write instead.
 RETIRED = {
     "whispers": "gossip",
@@ -62,7 +64,7 @@ def word_problems(file: str, text: str) -> Iterator[str]:
             yield f'{file}:{number}: write "it", "they" or a noun instead of "{pronoun[0]}"'
         code = line[: comment.start()] if comment else line
         for name in DEFINITION.findall(re.sub(r'"[^"]*"', "", code)):
-            if instead := RETIRED.get(name.lower()):
+            if (instead := RETIRED.get(name.lower())) and RELEASED_METHOD not in code:
                 yield f"{file}:{number}: the name {name} is retired; write {instead}"
         if file.startswith("api/service/") and re.search(r"/v1\b", code):
             yield f"{file}:{number}: api/service must not know a path of /v1"

@@ -20,7 +20,7 @@ pub async fn eventually<T, E: Display>(
     loop {
         match probe().await {
             Ok(value) => return Ok(value),
-            Err(reason) => patience.again(reason).await?,
+            Err(reason) => patience.wait_or_fail(reason).await?,
         }
     }
 }
@@ -45,7 +45,7 @@ impl<'a> Deadline<'a> {
 
     /// Sleeps until the next poll. If the deadline has passed, fails with `reason`, which says why the last poll
     /// failed.
-    pub async fn again(&self, reason: impl Display) -> Result<()> {
+    pub async fn wait_or_fail(&self, reason: impl Display) -> Result<()> {
         if Instant::now() >= self.end {
             bail!("{}: not within {:?}; last result: {reason}", self.what, self.within);
         }

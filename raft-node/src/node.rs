@@ -590,7 +590,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
     }
 
     fn whisper(&self, news: Bytes) {
-        self.whispers.tell(news);
+        self.whispers.send(news);
     }
 
     fn whispers(&self) -> broadcast::Receiver<Bytes> {

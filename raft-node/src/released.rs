@@ -234,3 +234,24 @@ impl crate::peers::follower_acks::FollowerAcks {
             .await
     }
 }
+
+// The old names of methods.
+
+impl crate::peers::gossip::Gossip {
+    #[doc(hidden)]
+    pub fn tell(&self, message: bytes::Bytes) {
+        self.send(message);
+    }
+
+    #[doc(hidden)]
+    pub fn hear(&self, messages: Vec<crate::peers::frame::Blob>) {
+        self.receive(messages);
+    }
+}
+
+impl crate::peers::member_list::MemberList {
+    #[doc(hidden)]
+    pub fn news(&self) -> tokio::sync::watch::Receiver<u64> {
+        self.subscribe_to_removals()
+    }
+}

@@ -212,7 +212,7 @@ mod tests {
         let told = loop {
             match servers.check() {
                 Err(told) => break told.to_string(),
-                Ok(()) => patience.again("it runs").await.expect("it ends"),
+                Ok(()) => patience.wait_or_fail("it runs").await.expect("it ends"),
             }
         };
         assert!(told.contains("one has exited") && told.contains("no disk"), "{told}");
@@ -250,7 +250,7 @@ mod tests {
         servers.start("one", &sh, vec!["-c".into(), script]).expect("it starts");
         let patience = quorate_torture::wait::Deadline::new("it is ready", READY_WITHIN);
         while !ready.exists() {
-            patience.again("it is not").await.expect("it is soon");
+            patience.wait_or_fail("it is not").await.expect("it is soon");
         }
         drop(servers);
         assert!(ended.exists());

@@ -665,9 +665,9 @@ impl Cluster {
             match self.leader_claims(ids).await {
                 Ok(claims) => match claims.iter().max() {
                     Some((_, true, id)) => return Ok(*id),
-                    _ => patience.again(format!("(term, leads, node): {claims:?}")).await?,
+                    _ => patience.wait_or_fail(format!("(term, leads, node): {claims:?}")).await?,
                 },
-                Err(why) => patience.again(why).await?,
+                Err(why) => patience.wait_or_fail(why).await?,
             }
         }
     }

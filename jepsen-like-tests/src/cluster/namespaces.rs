@@ -178,7 +178,7 @@ mod tests {
     const SHORT_TIMEOUT: Duration = Duration::from_millis(400);
 
     /// Creates two namespaces and a listener in the second one.
-    fn places(name: &str) -> Option<(Namespaces, TcpListener, SocketAddr)> {
+    fn two_namespaces(name: &str) -> Option<(Namespaces, TcpListener, SocketAddr)> {
         isolation::inside_test(name)?;
         let namespaces = Namespaces::new(IpAddr::from([10, 77, 0, 254])).expect("root may make a bridge");
         for slot in [1, 2] {
@@ -210,7 +210,7 @@ mod tests {
     #[test]
     fn packets_from_one_namespace_are_dropped_and_others_arrive() {
         let name = "cluster::namespaces::tests::packets_from_one_namespace_are_dropped_and_others_arrive";
-        let Some((namespaces, _listener, address)) = places(name) else {
+        let Some((namespaces, _listener, address)) = two_namespaces(name) else {
             return;
         };
         assert!(dial_from(1, address));
@@ -231,7 +231,7 @@ mod tests {
     #[test]
     fn no_connection_is_possible_when_all_packets_are_dropped() {
         let Some((namespaces, _listener, address)) =
-            places("cluster::namespaces::tests::no_connection_is_possible_when_all_packets_are_dropped")
+            two_namespaces("cluster::namespaces::tests::no_connection_is_possible_when_all_packets_are_dropped")
         else {
             return;
         };
@@ -248,7 +248,7 @@ mod tests {
     #[test]
     fn a_link_is_redirected_to_the_proxy_in_its_namespace() {
         let Some((namespaces, _listener, address)) =
-            places("cluster::namespaces::tests::a_link_is_redirected_to_the_proxy_in_its_namespace")
+            two_namespaces("cluster::namespaces::tests::a_link_is_redirected_to_the_proxy_in_its_namespace")
         else {
             return;
         };

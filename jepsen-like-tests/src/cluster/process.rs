@@ -106,7 +106,7 @@ impl Process {
         loop {
             match self.ended() {
                 Some(status) => return Ok(status),
-                None => patience.again("it still runs").await?,
+                None => patience.wait_or_fail("it still runs").await?,
             }
         }
     }

@@ -109,7 +109,7 @@ async fn all_ready(cluster: &Cluster) -> Result<()> {
         while cluster.node(*id).process().is_running() {
             match cluster.is_ready(*id).await {
                 Ok(()) => break,
-                Err(why) => patience.again(why).await?,
+                Err(why) => patience.wait_or_fail(why).await?,
             }
         }
     }
@@ -163,7 +163,7 @@ pub(super) async fn restart_until_ready(cluster: Arc<Cluster>, claim: Claim) -> 
                 cluster.restart(*id)?;
             }
             match cluster.is_ready(*id).await {
-                Err(why) if patience.again(&why).await.is_ok() => {}
+                Err(why) if patience.wait_or_fail(&why).await.is_ok() => {}
                 _ => break,
             }
         }

@@ -80,7 +80,7 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
     std::fs::remove_dir_all(copy)?;
     cluster.restart(id)?;
     let patience = Deadline::new("the node is refused", REFUSED_WITHIN);
-    while cluster.node(id).process().is_running() && patience.again("it runs").await.is_ok() {
+    while cluster.node(id).process().is_running() && patience.wait_or_fail("it runs").await.is_ok() {
         if cluster.is_ready(id).await.is_ok() {
             let finding = format!("node {id} is ready on an older copy of its directory");
             cluster.active_faults.record_served_damage(finding);
@@ -96,12 +96,12 @@ async fn wait_until_peers_store_progress(cluster: &Cluster, id: u64) -> Result<(
     let applied = loop {
         match apply_new_entry(cluster, id).await {
             Ok(index) => break Some(index),
-            Err(error) => patience.again(error).await?,
+            Err(error) => patience.wait_or_fail(error).await?,
         }
     };
     let is_unaware = |other: &u64| cluster.confirmed_index(*other, id) < applied;
     while let Some(other) = cluster.others(id).into_iter().find(is_unaware) {
-        patience.again(format!("node {other} has not stored it")).await?;
+        patience.wait_or_fail(format!("node {other} has not stored it")).await?;
     }
     Ok(())
 }

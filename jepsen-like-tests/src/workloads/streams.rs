@@ -92,7 +92,7 @@ impl Workload for Streams {
                     ensure!(begun, "node {node} ends the stream early");
                     if subscriber.at.after < last {
                         let reason = format!("node {node} is at {} of {last}", subscriber.at.after);
-                        patience.again(reason).await?;
+                        patience.wait_or_fail(reason).await?;
                     }
                 }
             }

@@ -101,7 +101,7 @@ impl DeadInstance {
                     asked <= DYING_TTL + LATE_MAX,
                     "node {node} shows {name} after {asked:?}"
                 );
-                patience.again(answer).await?;
+                patience.wait_or_fail(answer).await?;
             }
         };
         let lived = try_join_all(nodes.iter().copied().map(wait_gone_from)).await?;

@@ -102,7 +102,7 @@ async fn one_after_the_other(cluster: Arc<Cluster>) {
         let begun = loop {
             match fault.begin(&cluster, &mut rng).await {
                 Ok(Some(begun)) => break begun,
-                Ok(None) => patience.again("it is never possible").await.unwrap(),
+                Ok(None) => patience.wait_or_fail("it is never possible").await.unwrap(),
                 Err(error) => panic!("{}: {error:#}", fault.kind()),
             }
         };
@@ -132,7 +132,7 @@ async fn overlapping(cluster: Arc<Cluster>) {
         let fault = all.choose(&mut rng).unwrap();
         let Some(begun) = fault.begin(&cluster, &mut rng).await.unwrap() else {
             let reason = format!("{made} of {OVERLAPPING} were made, and not {} now", fault.kind());
-            patience.again(reason).await.unwrap();
+            patience.wait_or_fail(reason).await.unwrap();
             continue;
         };
         made += 1;

@@ -139,7 +139,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
         .await
         .is_ok_and(|low| low == 1.0)
     {
-        patience.again("the disk is not low yet").await.unwrap();
+        patience.wait_or_fail("the disk is not low yet").await.unwrap();
     }
     let refused = cluster.send(leader, write()).await.unwrap();
     assert_eq!(
@@ -153,7 +153,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
         .await
         .is_ok_and(|low| low == 0.0)
     {
-        patience.again("the disk is still low").await.unwrap();
+        patience.wait_or_fail("the disk is still low").await.unwrap();
     }
 }
 

@@ -86,7 +86,7 @@ async fn kill_a_run() {
         assert!(status.success(), "the run failed: {status}");
         return println!("{}", told.unwrap_or_default());
     };
-    let left: Vec<PathBuf> = made.split(' ').map(place).collect();
+    let left: Vec<PathBuf> = made.split(' ').map(path_while_in_use).collect();
     assert!(left.iter().all(|path| path.exists()), "{left:?}");
 
     // Dropping the run sends SIGKILL.
@@ -115,7 +115,7 @@ impl Drop for Run {
 }
 
 /// Returns a path that exists as long as the given loop device is in use or the given process is alive.
-fn place(word: &str) -> PathBuf {
+fn path_while_in_use(word: &str) -> PathBuf {
     match word.strip_prefix("/dev/") {
         Some(device) => Path::new("/sys/block").join(device).join("loop/backing_file"),
         None => Path::new("/proc").join(word),

@@ -176,6 +176,6 @@ async fn settle(cluster: &Cluster, node: u64, call: Call, status: u16) -> Result
             ensure!(answer.status == status, "{} {}: {answer}", call.method, call.path);
             return Ok(answer);
         }
-        patience.again(answer).await?;
+        patience.wait_or_fail(answer).await?;
     }
 }

@@ -54,7 +54,7 @@ impl Client {
                     self.send_remaining(stream, &mut left, &mut seen).await?;
                 }
                 // Skip a dead node.
-                Err(error) => patience.again(error).await?,
+                Err(error) => patience.wait_or_fail(error).await?,
             }
         }
         Ok(seen)

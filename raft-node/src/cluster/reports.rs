@@ -175,7 +175,7 @@ impl<S: StateStore> NodeCore<S> {
 
 /// Collects reports at startup, whenever the members change, and at a fixed interval.
 pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<S>>) {
-    let mut news = core.book.news();
+    let mut news = core.book.subscribe_to_removals();
     loop {
         news.borrow_and_update();
         let members = core.book.members();

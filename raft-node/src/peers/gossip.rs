@@ -44,15 +44,15 @@ impl Default for Gossip {
 }
 
 impl Gossip {
-    pub fn tell(&self, news: Bytes) {
-        let _ = self.queue.try_send(news);
+    pub fn send(&self, message: Bytes) {
+        let _ = self.queue.try_send(message);
     }
 
     /// Passes messages from another node to the local subscribers.
-    pub fn hear(&self, news: Vec<Blob>) {
-        for Blob(news) in news {
+    pub fn receive(&self, messages: Vec<Blob>) {
+        for Blob(message) in messages {
             // Sending fails if there is no subscriber yet.
-            let _ = self.received.send(news);
+            let _ = self.received.send(message);
         }
     }
 
@@ -74,7 +74,7 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
     while let Some(first) = waiting.recv().await {
         tokio::time::sleep(BATCH_DELAY).await;
         let rest = std::iter::from_fn(|| waiting.try_recv().ok()).take(BATCH_MAX - 1);
-        let news: Vec<Bytes> = std::iter::once(first).chain(rest).collect();
+        let messages: Vec<Bytes> = std::iter::once(first).chain(rest).collect();
         if core.applied.borrow().version < CLUSTER_VERSION_MIN {
             continue;
         }
@@ -85,10 +85,10 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
             let Ok(place) = Arc::clone(place).try_acquire_owned() else {
                 continue;
             };
-            let (pool, news) = (Arc::clone(&core.pool), news.iter().cloned().map(Blob).collect());
+            let (pool, messages) = (Arc::clone(&core.pool), messages.iter().cloned().map(Blob).collect());
             tokio::spawn(async move {
                 // A failed batch is not sent again.
-                let _ = pool.call(to, Purpose::News, Request::Whisper { news }, TIMEOUT).await;
+                let _ = pool.call(to, Purpose::News, Request::Whisper { messages }, TIMEOUT).await;
                 drop(place);
             });
         }

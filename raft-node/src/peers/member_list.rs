@@ -112,7 +112,7 @@ impl MemberList {
     }
 
     /// Returns a receiver that is notified whenever a peer that was allowed may have become disallowed.
-    pub fn news(&self) -> watch::Receiver<u64> {
+    pub fn subscribe_to_removals(&self) -> watch::Receiver<u64> {
         self.changed.subscribe()
     }
 

@@ -140,7 +140,7 @@ async fn serve_while_allowed(
 /// Waits until the connected node fails the identity check. That happens if this node learns a membership that excludes
 /// it, or if it leaves the membership.
 async fn wait_until_disallowed(book: &MemberList, hello: &Hello) -> IdentityError {
-    let mut news = book.news();
+    let mut news = book.subscribe_to_removals();
     loop {
         news.borrow_and_update();
         if let Err(stranger) = book.check(hello.from, hello.from_store, hello.cluster_id.as_deref()) {
@@ -295,7 +295,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             None => FileReply::NotYet,
         }),
         Request::Whisper { news } => {
-            core.whispers.hear(news);
+            core.whispers.receive(news);
             Reply::Whispered
         }
         Request::Admin { request, timeout_ms } => {

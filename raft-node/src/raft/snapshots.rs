@@ -76,7 +76,7 @@ impl<S: StateStore> Snapshots<S> {
     /// whereas an error returned to the core would stop the node.
     pub async fn prepare(&self) -> io::Result<()> {
         let snapshot = self.take().await?;
-        let mut kept = self.kept();
+        let mut kept = self.lock();
         let before = match snapshot.meta.last_log_id >= kept.installed {
             true => kept.prepared.replace(snapshot),
             false => Some(snapshot),
@@ -89,7 +89,7 @@ impl<S: StateStore> Snapshots<S> {
     /// Discards all snapshots, after the state was replaced by one that ends at `installed`. They are useless, because
     /// the log entries that follow them are gone. A new one is taken on demand.
     pub fn replaced(&self, installed: Option<log::LogId>) {
-        let mut kept = self.kept();
+        let mut kept = self.lock();
         let before = std::mem::take(&mut *kept);
         kept.installed = installed.map(to_raft_log_id);
         drop(kept);
@@ -101,7 +101,7 @@ impl<S: StateStore> Snapshots<S> {
     /// installation.
     pub async fn current(&self) -> io::Result<Option<Snapshot>> {
         let (newest, installed) = {
-            let kept = self.kept();
+            let kept = self.lock();
             (kept.newest.as_ref().map(copy), kept.installed)
         };
         let is_promised = newest.as_ref().is_some_and(|newest| newest.snapshot.is_none());
@@ -130,7 +130,7 @@ impl<S: StateStore> Snapshots<S> {
     }
 
     fn keep(&self, snapshot: &Snapshot) {
-        let mut kept = self.kept();
+        let mut kept = self.lock();
         // A snapshot that began before an installation and finished after it contains the old state.
         if snapshot.meta.last_log_id < kept.installed {
             return;
@@ -157,7 +157,7 @@ impl<S: StateStore> Snapshots<S> {
         .await
     }
 
-    fn kept(&self) -> MutexGuard<'_, Retained> {
+    fn lock(&self) -> MutexGuard<'_, Retained> {
         self.shared.kept.lock().expect("no panic while the lock is held")
     }
 }
@@ -181,7 +181,7 @@ impl<S: StateStore> RaftSnapshotBuilder<TypeConfig> for Snapshots<S> {
     type SnapshotData = SnapshotFiles;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
-        let prepared = self.kept().prepared.take();
+        let prepared = self.lock().prepared.take();
         let snapshot = match prepared {
             Some(snapshot) => snapshot,
             None => self.take_or_defer().await?,

@@ -104,7 +104,7 @@ impl Event {
 impl EventBody {
     /// Returns the event's name and fields in a room's stream, without the room and revision. Returns `None` for sends,
     /// edits and redactions, which are rendered from the message itself.
-    pub fn told(&self) -> Option<(&'static str, Vec<(&'static str, FieldValue<'_>)>)> {
+    pub fn stream_fields(&self) -> Option<(&'static str, Vec<(&'static str, FieldValue<'_>)>)> {
         match self {
             EventBody::Messages { .. } | EventBody::Edited { .. } | EventBody::Redacted { .. } => None,
             EventBody::Member { user, role } => {

@@ -146,3 +146,10 @@ pub(crate) mod limits_names {
         RECEIPT_ROOMS_MAX as ROOMS_READ_MAX, USER_LOOKUP_MAX as USERS_FOUND_MAX,
     };
 }
+
+impl crate::event::EventBody {
+    #[doc(hidden)]
+    pub fn told(&self) -> Option<(&'static str, Vec<(&'static str, crate::FieldValue<'_>)>)> {
+        self.stream_fields()
+    }
+}

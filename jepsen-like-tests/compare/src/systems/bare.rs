@@ -38,7 +38,7 @@ impl Bare {
         let patience = Deadline::new("the bare handler listens", READY_WITHIN);
         while let Err(error) = TcpStream::connect(&address).await {
             servers.check()?;
-            patience.again(error).await?;
+            patience.wait_or_fail(error).await?;
         }
         let url = format!("http://{address}");
         let stage = Fixture::made_before(&client(&[&url])?, answers.tag(), stage_spec(answers.rooms()));

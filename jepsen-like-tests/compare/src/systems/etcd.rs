@@ -241,7 +241,7 @@ async fn wait_leader(servers: &Servers, urls: &[String; 3]) -> Result<Endpoint> 
         servers.check()?;
         match leader(urls).await {
             Ok(leader) => return Ok(leader),
-            Err(error) => patience.again(format!("{error:#}")).await?,
+            Err(error) => patience.wait_or_fail(format!("{error:#}")).await?,
         }
     }
 }

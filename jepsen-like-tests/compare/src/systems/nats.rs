@@ -186,8 +186,8 @@ async fn make_stream(servers: &Servers, addresses: &[String]) -> Result<usize> {
         servers.check()?;
         match tokio::time::timeout(MAKE_WITHIN, try_to_make_stream(addresses)).await {
             Ok(Ok(leader)) => return Ok(leader),
-            Ok(Err(error)) => patience.again(format!("{error:#}")).await?,
-            Err(_) => patience.again("no answer in time").await?,
+            Ok(Err(error)) => patience.wait_or_fail(format!("{error:#}")).await?,
+            Err(_) => patience.wait_or_fail("no answer in time").await?,
         }
     }
 }

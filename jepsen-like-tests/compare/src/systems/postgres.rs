@@ -411,8 +411,8 @@ async fn make_table(servers: &Servers, config: &Config) -> Result<()> {
                 client.batch_execute(TABLE).await?;
                 return Ok(());
             }
-            Ok((_, count)) => patience.again(format!("there are {count}")).await?,
-            Err(error) => patience.again(error).await?,
+            Ok((_, count)) => patience.wait_or_fail(format!("there are {count}")).await?,
+            Err(error) => patience.wait_or_fail(error).await?,
         }
     }
 }

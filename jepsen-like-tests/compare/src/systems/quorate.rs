@@ -179,7 +179,7 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
                 let good = answer.as_ref().is_ok_and(|answer| answer.status().is_success());
                 match (must, good) {
                     (true, false) => {
-                        patience.again(format!("{url}/{path}: {answer:?}")).await?;
+                        patience.wait_or_fail(format!("{url}/{path}: {answer:?}")).await?;
                         continue 'again;
                     }
                     (false, true) => leader = Some(url.clone()),
@@ -189,7 +189,7 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
         }
         match leader {
             Some(leader) => return Ok(leader),
-            None => patience.again("there is no leader").await?,
+            None => patience.wait_or_fail("there is no leader").await?,
         }
     }
 }

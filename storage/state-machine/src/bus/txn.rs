@@ -189,7 +189,7 @@ impl Idempotent for Transact {
         }
         let mut results = Vec::with_capacity(kept.len());
         for (index, (operation, decided)) in operations.iter().zip(&kept).enumerate() {
-            let result = operation.again(decided.clone(), now);
+            let result = operation.replay(decided.clone(), now);
             results.push(result.map_err(|stop| in_operation(succeeded, index, stop))?);
         }
         Ok(Transacted {

@@ -278,7 +278,7 @@ macro_rules! commands {
                 }
             }
 
-            pub(crate) fn again<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Response, Stop> {
+            pub(crate) fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Response, Stop> {
                 match self {
                     $(Command::$command(command) => key!($key again command, kept, now),)*
                 }

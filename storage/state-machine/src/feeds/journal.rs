@@ -176,7 +176,7 @@ pub fn after<V: View + ?Sized>(
         let rows = view.scan(&start, &end, false, wanted)?;
         for (key, value) in &rows {
             let first = revision_of(key)?;
-            changes.extend(unseen(first, &JournalRow::from_bytes(value)?, position));
+            changes.extend(changes_after(first, &JournalRow::from_bytes(value)?, position));
             from = Revision(first.0 + 1);
             if changes.len() >= limit.max(1) {
                 break;
@@ -193,7 +193,7 @@ pub fn after<V: View + ?Sized>(
 const ROWS_PER_SCAN: usize = 32;
 
 /// Returns the changes in a row that a reader at `position` has not seen.
-fn unseen(first: Revision, row: &JournalRow, position: Position) -> impl Iterator<Item = Change> {
+fn changes_after(first: Revision, row: &JournalRow, position: Position) -> impl Iterator<Item = Change> {
     let revisions = row.touched.chunk_by(|(a, _), (b, _)| a == b);
     revisions.filter_map(move |part| {
         let here = Revision(first.0 + u64::from(part[0].0));

@@ -135,7 +135,7 @@ pub(crate) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             };
             show::answer(&world.query(caller, question), |page| {
                 let next = format!("next {}{}", page.next, if page.more { " …" } else { "" });
-                page.changes.iter().map(shown).chain([next]).collect()
+                page.changes.iter().map(describe_change).chain([next]).collect()
             })
         }
         "bus-queue" => show::answer(&world.query(caller, GetQueue { queue: queue(part) }), |it| {
@@ -212,7 +212,7 @@ fn item(item: &Item) -> String {
     format!("{} {}", item.position, item.kind.name())
 }
 
-fn shown(shown: &ChangeView) -> String {
+fn describe_change(shown: &ChangeView) -> String {
     let content = match &shown.content {
         Content::InRoom(
             RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) | RoomChangeBody::Redacted(message),

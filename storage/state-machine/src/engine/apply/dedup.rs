@@ -82,7 +82,7 @@ pub(super) fn replay<V: View>(
     match decided {
         StoredResult::Refused(rejection) => Ok(Err(rejection)),
         StoredResult::RefusedFor(refusal) => Ok(Err(refusal.into())),
-        answered => Ok(split_fatal(command.again(answered, now))?.map_err(Rejection::from)),
+        answered => Ok(split_fatal(command.replay(answered, now))?.map_err(Rejection::from)),
     }
 }
 
