@@ -2,7 +2,7 @@
 
 use std::net::Ipv6Addr;
 
-use crate::problem::truncate_detail;
+use crate::http::problem::truncate_detail;
 
 /// The largest node id. Ids appear in JSON, whose numbers are exact only below 2^53.
 pub const NODE_ID_MAX: u64 = (1 << 53) - 1;

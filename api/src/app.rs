@@ -5,28 +5,28 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::accounts::Accounts;
+use crate::admission::budget::Budget;
+use crate::admission::concurrency::ConcurrencyLimiter;
+use crate::admission::offload::WorkPermits;
+use crate::admission::rate_key::RateKey;
+use crate::admission::rate_limit::{Rate, RateLimiter};
 use crate::audit::Notes;
-use crate::body;
-use crate::budget::Budget;
+use crate::auth::accounts::Accounts;
+use crate::auth::issuers::Issuers;
+use crate::auth::password::Hasher;
+use crate::auth::sign_in::SignInLimiter;
 use crate::bus::Bus;
 use crate::config::{ApiConfig, Limits};
-use crate::feed::tails::Tails;
 use crate::files::Files;
-use crate::inbox::index::Inbox;
-use crate::issuers::Issuers;
-use crate::kept::MessageCache;
-use crate::long_work::WorkPermits;
+use crate::http::body;
 use crate::metrics::Metrics;
 use crate::outgoing::Outgoing;
-use crate::password::Hasher;
-use crate::places::ConcurrencyLimiter;
-use crate::presence::Presence;
 use crate::push::Push;
-use crate::rate_key::RateKey;
-use crate::rate_limit::{Rate, RateLimiter};
+use crate::render::message_cache::MessageCache;
 use crate::replica::SharedReplica;
-use crate::sign_in::SignInLimiter;
+use crate::streams::feed::tails::Tails;
+use crate::streams::user_feed::index::Inbox;
+use crate::sync::presence::Presence;
 
 pub(crate) struct App {
     pub(crate) replica: SharedReplica,

@@ -15,12 +15,12 @@ use quorate_state_machine::limits::AUDIT_NOTES_MAX;
 use quorate_state_machine::{Caller, Code, Command, Conditions, Envelope, Idempotency, Me, NoteAudit, SpaceId, WhoAmI};
 use tokio::sync::Notify;
 
+use crate::admission::client_address::client_address;
 use crate::app::App;
-use crate::client_address::client_address;
-use crate::problem::Problem;
+use crate::auth::sign_in::RemoteAddr;
+use crate::http::problem::Problem;
+use crate::http::request::Call;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
-use crate::request::Call;
-use crate::sign_in::RemoteAddr;
 
 /// The interval for which notes are collected before they are written to the log together.
 const BATCH_INTERVAL: Duration = Duration::from_secs(1);

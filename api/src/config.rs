@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use prometheus::Registry;
 
-use crate::accounts::Accounts;
-pub use crate::headers::REQUEST_TIMEOUT_MAX_MS;
+use crate::auth::accounts::Accounts;
+
+pub use crate::http::headers::REQUEST_TIMEOUT_MAX_MS;
 
 /// The configuration of a node's HTTP API.
 #[derive(Debug, Clone, Default)]

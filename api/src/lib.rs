@@ -7,89 +7,45 @@
 //! Read the modules in this order:
 //!
 //! - `routes` maps paths to handlers.
-//! - `operation` declares each route's contract, from which `openapi` generates `/openapi.json` and `/docs`.
-//! - `front` is the middleware around every request: request id, limits, body, headers and log line.
-//! - `request` parses the headers, path and query.
+//! - `http::operation` declares each route's contract, from which `openapi` generates `/openapi.json` and `/docs`.
+//! - `http::middleware` is the middleware around every request: request id, limits, body, headers and log line.
+//! - `http::request` parses the headers, path and query.
 //! - [`server`] handles the sockets.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod accounts;
 pub mod address;
-mod administer;
-mod answer;
+mod admission;
 mod app;
-mod asking;
 mod audit;
-mod body;
-mod budget;
+mod auth;
 mod bus;
-mod caller_turns;
-mod checks;
-mod client_address;
 pub mod config;
-mod connection;
-mod cors;
-mod cursor;
-mod fair_queue;
-mod feed;
-pub mod file_store;
-mod files;
-mod fingerprint;
-mod front;
-mod header_names;
-mod headers;
-mod inbox;
-mod issuers;
-mod json;
-mod kept;
-mod known;
-mod long_work;
-mod message;
-mod metered;
+pub mod files;
+mod http;
 mod metrics;
-pub mod new_name;
+pub mod names;
 mod openapi;
-mod operation;
 mod outgoing;
-mod params;
-mod password;
-mod percent;
-mod places;
-mod presence;
-mod problem;
 mod push;
-mod rate_key;
-mod rate_limit;
+mod released;
+mod render;
 pub mod replica;
-mod reply;
-mod request;
-mod revocation;
 mod routes;
-mod sending;
 pub mod server;
-mod shown;
-mod sign_in;
-mod socket;
-mod sse;
-mod stall;
-mod step;
-mod time;
-pub mod tls;
-mod token;
-pub mod unseen;
-mod waiting;
-mod watching;
+mod streams;
+mod sync;
 
-pub use accounts::{Accounts, SESSION_TTL_MS};
+pub use auth::accounts::{Accounts, SESSION_TTL_MS};
+pub use auth::issuers::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
+pub use auth::token::{ROOT_TOKEN_CHARS_MIN, RootToken};
 pub use config::{ApiConfig, Limits};
-pub use cors::origin_of;
-pub use issuers::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
-pub use problem::code_name;
+pub use http::problem::code_name;
+pub use released::*;
 pub use replica::{Replica, SharedReplica};
 pub use routes::router;
+pub use server::cors::origin_of;
 pub use server::{serve, serve_tls};
-pub use token::{ROOT_TOKEN_CHARS_MIN, RootToken};
 
 /// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that
 /// case, so this would otherwise fail to compile.

@@ -1,8 +1,7 @@
 //! The only interface between the HTTP layer and the cluster. `raft-node` implements [`Replica`]. This crate's tests
 //! use an in-memory, single-node implementation.
 
-use std::sync::Arc;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -14,7 +13,7 @@ use quorate_state_machine::{
 };
 use tokio::sync::{broadcast, watch};
 
-use crate::file_store::SharedFileStore;
+use crate::files::store::SharedFileStore;
 
 pub type SharedReplica = Arc<dyn Replica>;
 

@@ -13,10 +13,10 @@ use tokio::time::{sleep, timeout_at};
 
 use super::scope_of;
 use crate::app::App;
-use crate::asking::deadline_with_slack;
-use crate::problem::{Kind, Problem};
+use crate::http::dispatch::deadline_with_slack;
+use crate::http::problem::{Kind, Problem};
+use crate::http::request::{Call, WriteIntent};
 use crate::replica::WriteOptions;
-use crate::request::{Call, WriteIntent};
 
 /// The pause between one command's result and the next command. The first acknowledgement after an idle period does not
 /// wait.

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::courier::HookSender;
+use super::delivery::HookSender;
 use super::hints::Hints;
 use crate::app::App;
 use crate::metrics::GaugeGuard;

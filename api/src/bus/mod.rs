@@ -1,19 +1,19 @@
 //! The node's part of the change feed, consumer groups and hooks (docs/BUS.md). The queues themselves are in the state.
 //!
 //! For groups, `poll` waits for changes and `acks` batches acknowledgements. For outgoing hooks, start at `runner`,
-//! which runs a `driver` for each hook on the leader. A driver takes and settles deliveries, and `courier` posts them.
+//! which runs a `driver` for each hook on the leader. A driver takes and settles deliveries, and `delivery` posts them.
 //! `hints` wakes polls and drivers.
 
 pub(crate) mod acks;
-mod courier;
+mod backoff;
+mod delivery;
 mod driver;
+pub(crate) mod encode;
 mod hints;
-mod patience;
 pub(crate) mod poll;
 mod runner;
 pub(crate) mod signature;
 pub(crate) mod slack;
-pub(crate) mod written;
 
 use std::time::Duration;
 

@@ -11,10 +11,10 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::hints::Hints;
-use crate::feed;
-use crate::problem::Problem;
+use crate::http::problem::Problem;
+use crate::http::request::{Call, ReadIntent};
 use crate::replica::Level;
-use crate::request::{Call, ReadIntent};
+use crate::streams::feed;
 
 /// The minimum time between two checks of one poll.
 const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(50);

@@ -12,9 +12,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::driver;
 use crate::app::App;
-use crate::feed;
 use crate::push::query_at_least;
 use crate::replica::{Level, RaftState};
+use crate::streams::feed;
 
 /// How often the node checks whether it is the leader. With this polling, only writes that change a hook need to wake
 /// the task.

@@ -3,10 +3,10 @@
 
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
-use crate::json::free::CanonicalObject;
-use crate::json::scan::{JsonSlice, Outline};
-use crate::problem::Problem;
-use crate::{json, percent};
+use crate::http::json::raw::CanonicalObject;
+use crate::http::json::scan::{JsonSlice, Outline};
+use crate::http::problem::Problem;
+use crate::http::{json, percent};
 
 /// Returns the message text for a body that is JSON, or a form with JSON in `payload`. The media type is ignored,
 /// because tools send both under any type.

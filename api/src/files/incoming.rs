@@ -13,8 +13,8 @@ use sha2::{Digest as _, Sha256};
 use tokio::time::Instant;
 
 use crate::config::Limits;
-use crate::file_store::{FileStore, PutError};
-use crate::problem::{Kind, Problem};
+use crate::files::store::{FileStore, PutError};
+use crate::http::problem::{Kind, Problem};
 
 /// The leading bytes that are kept to detect the type and picture size. Cameras write a lot of metadata before the
 /// size.

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_state_machine::UserId;
 use quorate_state_machine::files::LinkKey;
 
-use crate::params::number;
+use crate::http::params::number;
 
 /// The route that accepts links.
 pub(crate) const ROUTE: &str = "/v1/files/{file}";

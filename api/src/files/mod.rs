@@ -1,18 +1,18 @@
-//! Uploads and downloads, between HTTP and the file store. The routes are in `routes::files`.
+//! Uploads and downloads, between HTTP and the file store. The routes are in `routes::chat::files`.
 
 pub(crate) mod incoming;
 pub(crate) mod link;
-pub(crate) mod pictures;
-pub(crate) mod serving;
-pub(crate) mod shares;
 pub(crate) mod sniff;
+pub mod store;
+pub(crate) mod thumbnails;
+pub(crate) mod transfer_slots;
 mod unrecorded;
 
 use quorate_client::wire;
 use quorate_state_machine::files::{File, unpack};
 
-use self::pictures::Thumbnails;
-use self::shares::TransferSlots;
+use self::thumbnails::Thumbnails;
+use self::transfer_slots::TransferSlots;
 use self::unrecorded::Unrecorded;
 use crate::config::Limits;
 

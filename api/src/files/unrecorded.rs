@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_state_machine::UserId;
 use tokio::time::Instant;
 
-use crate::problem::{Kind, Problem};
+use crate::http::problem::{Kind, Problem};
 
 /// The interval at which all counts are reset. By then the store has removed the oldest of the counted bytes.
 const PERIOD: Duration = Duration::from_mins(90);

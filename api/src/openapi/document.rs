@@ -9,8 +9,8 @@ use serde_json::{Map, Value, json};
 
 use super::parameters;
 use super::schemas::Schemas;
-use crate::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpec, RouteKind};
-use crate::problem::Kind;
+use crate::http::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpec, RouteKind};
+use crate::http::problem::Kind;
 
 const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fields without a value are omitted, \
                      never null. Requests with unknown fields are refused, but responses may gain new fields. An \

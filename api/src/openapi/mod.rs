@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use serde_json::Value;
 
-use crate::operation::Operation;
+use crate::http::operation::Operation;
 
 pub(crate) use page::POLICY as DOCS_POLICY;
 

@@ -7,13 +7,13 @@ use quorate_state_machine::limits::KEY_BYTES_MAX;
 use serde_json::{Value, json};
 
 use super::schemas::Schemas;
-use crate::header_names::{
+use crate::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
+use crate::http::header_names::{
     IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, LAST_EVENT_ID, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_LEADER,
     X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
-use crate::headers::REQUEST_TIMEOUT_MAX_MS;
-use crate::operation::{Occurrence, Operation, Parameter};
-use crate::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
+use crate::http::headers::REQUEST_TIMEOUT_MAX_MS;
+use crate::http::operation::{Occurrence, Operation, Parameter};
 
 /// Describes a path parameter. Common names such as `{room}` have a default description.
 ///

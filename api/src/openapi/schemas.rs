@@ -1,14 +1,13 @@
 //! Derives the schemas of request and response bodies from their Rust types.
 
+use quorate_client::wire::schema::NUMBER_MAX;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use schemars::transform::{RecursiveTransform, transform_subschemas};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
-use quorate_client::wire::schema::NUMBER_MAX;
-
-use crate::operation::SchemaOf;
-use crate::problem::{Kind, Written};
+use crate::http::operation::SchemaOf;
+use crate::http::problem::{Kind, Written};
 
 /// Marks a merge patch, where null has a meaning.
 const MERGE_PATCH: &str = "x-merge-patch";

@@ -11,7 +11,7 @@ use reqwest::Url;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::lanes::Ticket;
+use super::queues::Ticket;
 use super::{PushError, feeds, propose, query, quiet, web_push};
 use crate::app::App;
 use crate::metrics::GaugeGuard;

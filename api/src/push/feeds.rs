@@ -14,7 +14,7 @@ use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 
 use crate::app::App;
-use crate::presence::Gossip;
+use crate::sync::presence::Gossip;
 
 /// The maximum number of users in one question, which keeps the reply below 64 KiB.
 pub(super) const USERS_PER_QUERY_MAX: usize = 1024;

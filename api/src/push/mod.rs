@@ -1,11 +1,11 @@
 //! Push notifications for users who have no feed open (docs/adr/0021-notifications.md).
 //!
 //! Start at `sender`, which follows the journal on the leader and claims the notifications that are due. `delivery`
-//! sends one notification to one device, within the limits of `lanes`.
+//! sends one notification to one device, within the limits of `queues`.
 
 mod delivery;
 pub(crate) mod feeds;
-mod lanes;
+mod queues;
 pub(crate) mod quiet;
 pub(crate) mod sender;
 pub(crate) mod web_push;
@@ -20,7 +20,7 @@ use tokio::sync::OnceCell;
 use tokio_util::task::TaskTracker;
 
 use self::feeds::Feeds;
-use self::lanes::DeliveryQueues;
+use self::queues::DeliveryQueues;
 use self::web_push::Vapid;
 use crate::app::App;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};

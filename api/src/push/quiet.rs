@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use quorate_client::wire;
 use quorate_state_machine::push::QuietHours;
 
-use crate::problem::{Problem, truncate_detail};
+use crate::http::problem::{Problem, truncate_detail};
 
 pub(super) fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
     // The zone can be unknown only during an upgrade, if a node with a newer zone database accepted it.

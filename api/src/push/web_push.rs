@@ -17,7 +17,7 @@ use web_push_native::p256::PublicKey;
 
 use super::{PushError, propose, query};
 use crate::app::App;
-use crate::problem::Problem;
+use crate::http::problem::Problem;
 use crate::replica::Level;
 
 /// A placeholder contact. Some push services refuse a token that has none.

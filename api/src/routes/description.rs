@@ -6,11 +6,11 @@ use http::StatusCode;
 use http::header::{self, HeaderValue};
 
 use super::Table;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
 use crate::openapi::DOCS_POLICY;
-use crate::operation::Operation;
-use crate::problem::Problem;
-use crate::reply::{self, ResponseExt};
-use crate::request::Call;
 
 pub(super) fn routes(table: Table) -> Table {
     let (document, page) = (Arc::clone(&table.description), Arc::clone(&table.description));

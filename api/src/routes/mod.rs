@@ -1,43 +1,11 @@
 //! The routing table, which maps each path to its handler. Paths, names and codes follow docs/API.md and docs/BUS.md.
 
-mod backup;
-mod changes;
+mod accounts;
+mod bus;
+mod chat;
 mod cluster;
-mod consumers;
 mod description;
-mod edits;
-mod elections;
-mod files;
-mod health;
-mod hooks;
-mod identities;
-mod inbox;
-mod incoming;
-mod locks;
-mod members;
-mod messages;
-mod metrics;
-mod moderation;
-mod nodes;
-mod notifications;
-mod page;
-mod passwords;
-mod people;
-mod pins;
-mod presence;
-mod reactions;
-mod receipts;
-mod records;
-mod rooms;
-mod search;
-mod services;
-mod sessions;
-mod socket;
-mod stream;
-mod threads;
-mod txn;
-mod user_data;
-mod users;
+mod web_page;
 
 use std::sync::Arc;
 
@@ -48,15 +16,16 @@ use http::Request;
 
 use crate::app::App;
 use crate::config::ApiConfig;
-use crate::cursor::{self, List};
+use crate::http::cursor::{self, List};
+use crate::http::operation::Operation;
+use crate::http::params::Params;
+use crate::http::problem::{Kind, Problem};
+use crate::http::reply::ResponseExt;
+use crate::http::request::Call;
+use crate::http::{middleware, percent, txn_step};
 use crate::openapi::Description;
-use crate::operation::Operation;
-use crate::params::Params;
-use crate::problem::{Kind, Problem};
 use crate::replica::SharedReplica;
-use crate::reply::ResponseExt;
-use crate::request::Call;
-use crate::{cors, front, percent, step};
+use crate::server::cors;
 
 /// Builds the router for the whole HTTP API of a node.
 ///
@@ -70,54 +39,18 @@ pub fn router(replica: SharedReplica, config: ApiConfig) -> Router {
 pub(crate) fn build(app: Arc<App>) -> Router {
     // The background tasks need a Tokio runtime, so a router that is built outside one has none.
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-        runtime.spawn(crate::presence::run(Arc::downgrade(&app)));
+        runtime.spawn(crate::sync::presence::run(Arc::downgrade(&app)));
         runtime.spawn(crate::push::sender::run(Arc::downgrade(&app)));
         runtime.spawn(crate::bus::run(Arc::downgrade(&app)));
         runtime.spawn(crate::audit::run(Arc::downgrade(&app)));
     }
     let mut table = Table::new(app);
-    // The user routes are documented under both prefixes.
-    for (all, one) in [("/v1/users", "/v1/users/{user}"), ("/api/users", "/api/users/{user}")] {
-        table = users::routes(table, all, one);
-    }
-    table = sessions::routes(table);
-    table = passwords::routes(table);
-    table = identities::routes(table);
-    table = user_data::routes(table);
-    table = rooms::routes(table);
-    table = members::routes(table);
-    table = messages::routes(table);
-    table = edits::routes(table);
-    table = files::routes(table);
-    table = reactions::routes(table);
-    table = pins::routes(table);
-    table = threads::routes(table);
-    table = moderation::routes(table);
-    table = people::routes(table);
-    table = presence::routes(table);
-    table = receipts::routes(table);
-    table = inbox::routes(table);
-    table = notifications::routes(table);
-    table = stream::routes(table);
-    table = socket::routes(table);
-    table = search::routes(table);
-    table = locks::routes(table);
-    table = changes::routes(table);
-    table = consumers::routes(table);
-    table = hooks::routes(table);
-    table = incoming::routes(table);
-    table = elections::routes(table);
-    table = services::routes(table);
-    table = records::routes(table);
-    // Must be added after all routes that a transaction may use.
-    table = txn::routes(table);
+    table = accounts::routes(table);
+    table = chat::routes(table);
+    table = bus::routes(table);
     table = cluster::routes(table);
-    table = nodes::routes(table);
-    table = backup::routes(table);
-    table = health::routes(table);
-    table = metrics::routes(table);
     table = description::routes(table);
-    table = page::routes(table);
+    table = web_page::routes(table);
     table.finish()
 }
 
@@ -130,7 +63,7 @@ struct Table {
     description: Arc<Description>,
     operations: Vec<Arc<Operation>>,
     /// The routes that may be used in a transaction.
-    steps: Vec<step::Route>,
+    steps: Vec<txn_step::Route>,
 }
 
 impl Table {
@@ -163,7 +96,7 @@ impl Table {
         let method = MethodFilter::try_from(operation.method.clone()).expect("operations use standard HTTP methods");
         if operation.allowed_in_transactions {
             self.steps
-                .push(step::Route::new(Arc::clone(&operation), handler.clone()));
+                .push(txn_step::Route::new(Arc::clone(&operation), handler.clone()));
         }
         self.router = self.router.route(
             operation.path,
@@ -208,7 +141,7 @@ where
 {
     let app = Arc::clone(app);
     move |request| {
-        Box::pin(front::handle(
+        Box::pin(middleware::handle(
             Arc::clone(&app),
             Arc::clone(&operation),
             handler.clone(),

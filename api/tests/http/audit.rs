@@ -9,7 +9,7 @@ use quorate_state_machine::{Command, Epoch, KeepAudit, NoteAudit, Position, Revi
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::caller::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::memory::MemoryReplica;
 use crate::sockets::{TestServer, read_to_end};
 use crate::stream::Stream;

@@ -7,7 +7,7 @@ use futures::future::join_all;
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::caller::{Node, request};
+use crate::harness::{Node, request};
 use crate::stream::{STREAM, Stream, edit, limits};
 
 const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::caller::{Node, with_timeout};
+use crate::harness::{Node, with_timeout};
 
 pub(crate) const ANN: (&str, &str) = ("x-quorate-user", "ann");
 pub(crate) const BOB: (&str, &str) = ("x-quorate-user", "bob");

@@ -7,7 +7,7 @@ use quorate_api::replica::{
 };
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
+use crate::harness::{Node, Reply};
 use crate::memory::AdminCall;
 
 const NODES: &str = "/v1/cluster/nodes";

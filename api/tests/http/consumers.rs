@@ -8,8 +8,8 @@ use quorate_api::replica::ReplicaError;
 use quorate_state_machine::{Command, Revision, TrimJournal};
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply, with_timeout};
 use crate::changes::{ANN, pluck, put, until, until_waiting};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::stream::limits;
 
 const GROUP: &str = "/v1/consumers/mailer";

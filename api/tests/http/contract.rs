@@ -11,7 +11,7 @@ use quorate_api::{ApiConfig, router};
 use serde_json::Value;
 use tower::ServiceExt;
 
-use crate::caller::request;
+use crate::harness::request;
 use crate::memory::MemoryReplica;
 
 /// The base URL for resolving references in the document.

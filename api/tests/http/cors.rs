@@ -5,7 +5,7 @@ use http::{HeaderMap, StatusCode};
 use quorate_api::{Accounts, ApiConfig, RootToken};
 use tower::ServiceExt;
 
-use crate::caller::{Node, request};
+use crate::harness::{Node, request};
 
 const APP: &str = "https://app.example.org";
 const TOKEN: &str = "0123456789abcdef0123456789abcdef";

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
+use crate::harness::{Node, Reply};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const ONE: &str = "/v1/rooms/hall/messages/1";

@@ -3,7 +3,7 @@
 use quorate_api::replica::ReplicaError;
 use serde_json::{Value, json};
 
-use crate::caller::Node;
+use crate::harness::Node;
 use crate::stream::{Stream, limits, until_metric};
 
 const BILLING: &str = "/v1/elections/billing";

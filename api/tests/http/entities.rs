@@ -4,7 +4,7 @@ use quorate_api::replica::RaftState;
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 #[tokio::test]
 async fn a_user_from_creation_to_deletion() {

@@ -4,7 +4,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use crate::caller::{Node, request};
+use crate::harness::{Node, request};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const BATCH: &str = "/v1/rooms/hall/messages/batch";

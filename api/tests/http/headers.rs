@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 #[tokio::test]
 async fn every_response_has_node_leader_term_and_request_id() {
@@ -36,7 +36,7 @@ async fn every_response_has_node_leader_term_and_request_id() {
 #[tokio::test]
 async fn positions_and_levels() {
     let node = Node::with_fixtures().await;
-    let position = |reply: &crate::caller::Reply| reply.header("x-quorate-position").to_owned();
+    let position = |reply: &crate::harness::Reply| reply.header("x-quorate-position").to_owned();
     let sent = node
         .post("/v1/rooms/hall/messages", json!({"text": "a"}))
         .await

@@ -14,9 +14,9 @@ use quorate_client::wire::HookEvent;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::caller::Node;
 use crate::changes::{ANN, BOB, has_metric, pluck, put, until};
 use crate::consumers::reads_during_sends;
+use crate::harness::Node;
 
 const HOOK: &str = "/v1/hooks/crm";
 /// A pseudo status that makes the receiver never respond.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
-use crate::caller::with_timeout;
+use crate::harness::with_timeout;
 use crate::sockets::{SHORT, TestServer};
 
 const DATA: u8 = 0;

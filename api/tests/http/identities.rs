@@ -6,7 +6,7 @@ use jsonwebtoken::{EncodingKey, Header, encode};
 use quorate_api::{Accounts, ApiConfig, Issuer, JwtAlgorithm, KeySource};
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
+use crate::harness::{Node, Reply};
 
 pub(crate) const ISSUER: &str = "idp";
 const SECRET: &[u8] = b"shared by the issuer and the nodes";

@@ -3,8 +3,8 @@
 use quorate_api::ApiConfig;
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
 use crate::changes::{BOB, pluck};
+use crate::harness::{Node, Reply};
 
 const ALL: &str = "/v1/rooms/den/incoming";
 const HELLO: &str = r#"{"text":"hello"}"#;

@@ -5,7 +5,7 @@ use quorate_api::{Accounts, ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::caller::{Node, request, with_timeout};
+use crate::harness::{Node, request, with_timeout};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];

@@ -11,7 +11,7 @@ use quorate_api::{ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, request, with_timeout};
+use crate::harness::{Node, Reply, request, with_timeout};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const JSON: [(&str, &str); 1] = [("content-type", "application/json")];

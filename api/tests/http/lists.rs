@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 /// Follows `Link` from page to page.
 async fn walk(node: &Node, first: &str, list: &str, name: &str) -> Vec<String> {

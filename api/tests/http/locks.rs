@@ -9,7 +9,7 @@ use quorate_state_machine::{AbandonLock, Command, Envelope};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::caller::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::memory::MemoryReplica;
 use crate::sockets::{TestServer, read_to_end};
 

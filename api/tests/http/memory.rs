@@ -24,7 +24,7 @@ use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::files::store::MemoryFiles;
-use crate::indexed::TestIndex;
+use crate::test_index::TestIndex;
 
 pub(crate) struct MemoryReplica {
     state: Arc<Mutex<Memory>>,

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 

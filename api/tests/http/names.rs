@@ -4,7 +4,7 @@
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 /// `kim` followed by a zero-width space. `IN_PATH` is its percent-encoded form.
 const INVISIBLE: &str = "kim\u{200b}";

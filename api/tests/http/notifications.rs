@@ -13,7 +13,7 @@ use quorate_state_machine::Command;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::caller::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::stream::Stream;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");

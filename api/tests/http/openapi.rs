@@ -7,8 +7,8 @@ use boon::{Compiler, Draft, Schemas};
 use quorate_api::replica::Verification;
 use serde_json::{Value, json};
 
-use crate::caller::Node;
 use crate::contract;
+use crate::harness::Node;
 
 const BUS_MD: &str = include_str!("../../../docs/BUS.md");
 
@@ -192,7 +192,7 @@ async fn the_docs_have_the_same_routes() {
 #[tokio::test]
 async fn the_codes_of_errors_are_the_same_everywhere() {
     // Rows such as `(S::NOT_FOUND, "not_found", "Not found", false)`.
-    let source = include_str!("../../src/problem.rs");
+    let source = include_str!("../../src/http/problem.rs");
     let in_code: BTreeSet<&str> = source
         .split("S::")
         .skip(1)
@@ -453,7 +453,7 @@ async fn every_route_responds_as_documented() {
     let mut rest = operations(document);
     rest.retain(|(method, path, _)| !asked.contains(&(method.as_str(), path)));
     // The remaining routes do not fit this test: streams and sockets never end, signing out needs a session token, and
-    // root has no feed or receipts. The modules `stream`, `websocket`, `sessions`, `inbox` and those of the bus test
+    // root has no feed or receipts. The modules `stream`, `websocket`, `sessions`, `user_feed` and those of the bus test
     // them, and also check the responses against the document.
     let rest: Vec<_> = rest.iter().map(|(_, path, _)| *path).collect();
     assert_eq!(

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use quorate_api::replica::ReplicaError;
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::caller::{Node, with_timeout};
+use crate::harness::{Node, with_timeout};
 use crate::stream::Stream;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");

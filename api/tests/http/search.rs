@@ -10,7 +10,7 @@ use quorate_state_machine::search::GetHits;
 use quorate_state_machine::{Caller, Query, RoomId, Seq, SpaceId, query};
 use serde_json::{Value, json};
 
-use crate::caller::{Node, with_timeout};
+use crate::harness::{Node, with_timeout};
 
 const NOTHING: [&str; 0] = [];
 

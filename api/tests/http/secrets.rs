@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 const SECRET: &str = "73519946";
 

@@ -3,7 +3,7 @@
 use futures::future::join;
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::stream::{limits, until_metric};
 
 const ORDERS: &str = "/v1/services/orders";

@@ -11,7 +11,7 @@ use quorate_state_machine::{Caller, Command, CreateSession, UpdateUser};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, request, with_timeout};
+use crate::harness::{Node, Reply, request, with_timeout};
 
 const SESSIONS: &str = "/v1/sessions";
 const CURRENT: &str = "/v1/sessions/current";

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
+use crate::harness::{Node, Reply};
 use crate::locks::{DEPLOY, get_lock, owners, release, until_waiting};
 use crate::stream::Stream;
 

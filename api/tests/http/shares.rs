@@ -9,7 +9,7 @@ use quorate_api::{ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::caller::{Node, request};
+use crate::harness::{Node, request};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 

@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::caller::with_timeout;
+use crate::harness::with_timeout;
 use crate::memory::MemoryReplica;
 
 pub(crate) struct TestServer {

@@ -12,8 +12,8 @@ use quorate_state_machine::{Command, CreateRoom, DeleteRoom, RoomKind};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, request, with_timeout};
 use crate::contract;
+use crate::harness::{Node, Reply, request, with_timeout};
 
 pub(crate) const STREAM: &str = "/v1/rooms/hall/stream";
 

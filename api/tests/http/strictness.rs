@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 #[tokio::test]
 async fn numbers_stay_below_two_to_53() {

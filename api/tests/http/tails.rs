@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 use crate::stream::{Event, STREAM, Stream, edit, limits, until_metric};
 
 async fn metric(node: &Node, name: &str) -> u64 {

@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::caller::with_timeout;
+use crate::harness::with_timeout;
 use crate::memory::MemoryReplica;
 use crate::sockets::SHORT;
 

@@ -3,8 +3,8 @@
 
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
 use crate::contract;
+use crate::harness::{Node, Reply};
 use crate::openapi::operations;
 use crate::stream::{Stream, limits};
 

@@ -1,10 +1,10 @@
 //! Tests `/v1/ws` over real sockets: a send behaves as it does over HTTP, and the node copes with misbehaving clients.
 
+mod auth;
 mod bounds;
 mod follow;
 mod frames;
 mod parity;
-mod who;
 
 use std::net::SocketAddr;
 
@@ -16,8 +16,8 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-use crate::caller::with_timeout;
 use crate::contract;
+use crate::harness::with_timeout;
 use crate::sockets::TestServer;
 
 /// The client's end of a WebSocket.

@@ -7,7 +7,7 @@ use quorate_client::{Client, Level, Options, PageFrom, Upload};
 use serde_json::json;
 
 use super::ANN;
-use crate::caller::Node;
+use crate::harness::Node;
 use crate::sockets::TestServer;
 
 fn client(served: &TestServer) -> Client {

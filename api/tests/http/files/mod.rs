@@ -9,7 +9,7 @@ mod uploads;
 use axum::body::Body;
 use serde_json::Value;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");

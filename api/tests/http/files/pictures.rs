@@ -6,7 +6,7 @@ use image::{DynamicImage, ImageFormat, Rgb, RgbImage};
 use serde_json::json;
 
 use super::upload;
-use crate::caller::Node;
+use crate::harness::Node;
 
 /// Returns a picture of 80 by 40 pixels, white on the left and black on the right.
 fn picture(format: ImageFormat) -> Vec<u8> {

@@ -8,7 +8,7 @@ use quorate_state_machine::Command;
 use serde_json::json;
 
 use super::{ANN, BOB, upload};
-use crate::caller::Node;
+use crate::harness::Node;
 
 #[tokio::test]
 async fn media_is_served_inline_and_everything_else_as_an_attachment() {

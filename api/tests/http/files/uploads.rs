@@ -9,7 +9,7 @@ use quorate_api::ApiConfig;
 use quorate_api::replica::ReplicaError;
 
 use super::{ANN, BOB, upload};
-use crate::caller::Node;
+use crate::harness::Node;
 
 async fn small_node() -> Node {
     let mut config = ApiConfig::default();

@@ -13,7 +13,7 @@ use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
 use super::{NOTHING, ask, change, found, marked, say_all, until};
-use crate::caller::Node;
+use crate::harness::Node;
 
 const ANY: u64 = u64::MAX;
 

@@ -7,8 +7,8 @@ use http::Request;
 use quorate_api::Limits;
 use quorate_api::replica::{AdminError, NodeStatus, ReplicaError};
 
-use super::world::Fixture;
-use crate::caller::request;
+use super::fixture::Fixture;
+use crate::harness::request;
 use crate::identities;
 
 #[derive(Clone)]

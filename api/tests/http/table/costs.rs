@@ -8,10 +8,10 @@ use serde_json::{Map, Value, json};
 use tower::ServiceExt;
 
 use super::case::RequestSpec;
+use super::fixture::{Fixture, fixture, send_ok};
 use super::route::{Route, routes};
-use super::world::{Fixture, fixture, send_ok};
-use crate::caller::{Node, with_timeout};
-use crate::resident::{in_own_process, peak_of};
+use crate::harness::{Node, with_timeout};
+use crate::peak_memory::{in_own_process, peak_of};
 
 const TIMES_MAX: usize = 10;
 /// The allowance for memory that does not grow with the request. One stored value parsed into a tree takes twice this.
@@ -234,7 +234,7 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
             excess(&node, &route.valid).await;
         }
         if route.pattern == "/v1/search" {
-            crate::caller::with_timeout(async {
+            crate::harness::with_timeout(async {
                 while node.get(&route.valid.target).await.json()["complete"] != true {}
             })
             .await;

@@ -6,8 +6,8 @@ use serde_json::{Map, Value, json};
 
 use super::NOWHERE;
 use super::case::{Case, Fault, RequestSpec};
+use super::fixture::{Fixture, USED_KEY};
 use super::route::Route;
-use super::world::{Fixture, USED_KEY};
 
 /// A position from another epoch.
 const EXPIRED: &str = "77.1.1";

@@ -2,37 +2,37 @@
 //! change the state. There is one test for each code. `/openapi.json` defines the cells (route and code), and
 //! `every_cell_of_the_document_is_in_the_table` checks that none is missing.
 //!
-//! - `sound.txt` has a valid request for each route.
+//! - `valid.txt` has a valid request for each route.
 //! - `every_route` derives the refusals that all routes share from those requests.
 //! - `rows.txt` has the refusals that are specific to a route.
 //! - `order` tests requests with two errors.
 
-mod bench;
 mod case;
 #[cfg(target_os = "linux")]
 mod costs;
 mod every_route;
+mod fixture;
+mod idempotency;
 mod order;
-mod remembered;
 mod route;
-mod world;
+mod runner;
 
 use std::collections::BTreeSet;
 
 use axum::body::Body;
-use bench::CaseRunner;
-use case::{Case, Fault, parse};
 use quorate_api::ApiConfig;
 use quorate_api::replica::Replica;
 use quorate_state_machine::MemoryView;
 use quorate_state_machine::keys::Key;
-use route::{Route, routes};
 use serde_json::Value;
 use tower::ServiceExt;
-use world::{Fixture, fixture};
 
-use crate::caller::{Node, Reply};
 use crate::contract;
+use crate::harness::{Node, Reply};
+use case::{Case, Fault, parse};
+use fixture::{Fixture, fixture};
+use route::{Route, routes};
+use runner::CaseRunner;
 
 /// Defines one test for each error code. A row has the test's name, the status, the code, and whether it is retryable.
 macro_rules! codes {

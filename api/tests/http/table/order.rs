@@ -1,10 +1,10 @@
 //! Tests that a request with two errors gets the one that comes first in the documented order of checks.
 
 use super::NOWHERE;
-use super::bench::CaseRunner;
 use super::case::{Case, RequestSpec, parse};
+use super::fixture::{USED_KEY, fixture};
 use super::route::{Route, routes};
-use super::world::{USED_KEY, fixture};
+use super::runner::CaseRunner;
 use crate::contract;
 
 /// The documented order of the checks. Errors that are not listed have no defined order.

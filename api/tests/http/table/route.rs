@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::case::{RequestSpec, parse};
-use super::world::Fixture;
+use super::fixture::Fixture;
 use crate::contract;
 use crate::openapi::operations;
 
@@ -28,7 +28,7 @@ pub(super) struct Route {
 
 pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
     let document = contract::document().await;
-    let sound = parse(include_str!("sound.txt"), false, world);
+    let sound = parse(include_str!("valid.txt"), false, world);
     let mut operations = operations(document);
     // Incoming hooks have no caller and accept any body, so most of the table does not apply. `incoming` tests them.
     operations.retain(|(_, pattern, _)| *pattern != "/in/{token}");
@@ -40,7 +40,7 @@ pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
         let case = sound
             .iter()
             .find(of_this)
-            .unwrap_or_else(|| panic!("sound.txt has no request for {method} {pattern}"));
+            .unwrap_or_else(|| panic!("valid.txt has no request for {method} {pattern}"));
         let parameters = operation["parameters"].as_array().unwrap().iter().map(|parameter| {
             let parameter = resolved(document, parameter);
             (parameter["in"].as_str().unwrap(), parameter["name"].as_str().unwrap())

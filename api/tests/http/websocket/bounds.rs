@@ -9,7 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::{Socket, close, problem};
-use crate::caller::{Node, with_timeout};
+use crate::harness::{Node, with_timeout};
 use crate::sockets::{SHORT, TestServer};
 
 fn writes(node: &TestServer) -> usize {

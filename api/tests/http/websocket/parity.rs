@@ -6,7 +6,7 @@ use quorate_api::replica::ReplicaError;
 use serde_json::{Value, json};
 
 use super::{Socket, problem};
-use crate::caller::Node;
+use crate::harness::Node;
 use crate::sockets::TestServer;
 
 /// Starts a server with two users and two rooms. Also returns an in-process HTTP node over the same state.

@@ -1,0 +1,155 @@
+//! Shared handling of admin requests, which change the cluster's membership or run an action on every node. They are
+//! not commands in the log, so conditions and idempotency keys do not apply to them.
+
+use std::time::Instant;
+
+use quorate_state_machine::audit::AuditAction;
+use quorate_state_machine::{Caller, Code, Rejection, UserRole, WhoAmI};
+
+use crate::audit::AuditEvent;
+use crate::http::dispatch::deadline_with_slack;
+use crate::http::headers;
+use crate::http::params::Params;
+use crate::http::problem::Problem;
+use crate::http::request::Call;
+use crate::replica::{AdminError, Level, ReadOptions, ReplicaError};
+
+/// The parameters of an admin request that come from its headers and query.
+pub(crate) struct AdminIntent {
+    caller: Result<Caller, Problem>,
+    pub(crate) deadline: Instant,
+    redirect: bool,
+}
+
+impl Call {
+    /// Parses the headers and query. The route parses `params` itself, because not every route accepts `redirect`.
+    pub(crate) fn admin_intent(&self, params: &Params) -> Result<AdminIntent, Problem> {
+        let headers = &self.parts.headers;
+        headers::no_conditions(headers)?;
+        // Repeating the request gives the same membership, so the idempotency key is not needed. A malformed key is
+        // still reported as the caller's mistake.
+        headers::idempotency_key(headers)?;
+        headers::check_read_headers(headers)?;
+        Ok(AdminIntent {
+            caller: self.app.accounts.caller(headers)?,
+            deadline: self.deadline()?,
+            redirect: params.flag("redirect")?,
+        })
+    }
+
+    /// Fails with 401 or 403 unless the caller is root or an admin. `node` is the node in the path: if it does not
+    /// exist, 404 takes precedence over 403.
+    pub(crate) async fn check_admin(&self, intent: &AdminIntent, node: Option<u64>) -> Result<(), Problem> {
+        let caller = intent.caller.clone()?;
+        if caller == Caller::Root {
+            return Ok(());
+        }
+        if self.is_admin(&caller, intent.deadline).await? {
+            return Ok(());
+        }
+        if let Some(id) = node {
+            let cluster = self.app.replica.cluster(intent.deadline).await;
+            if !cluster.nodes.iter().any(|node| node.id == id) {
+                return Err(Problem::refused(Rejection::new(
+                    Code::NotFound,
+                    format!("there is no node {id}"),
+                )));
+            }
+        }
+        Err(Problem::forbidden("only root and admins may do this"))
+    }
+
+    /// Fails with 401 or 403 unless the caller is root.
+    pub(crate) async fn check_root(&self, intent: &AdminIntent) -> Result<(), Problem> {
+        let caller = intent.caller.clone()?;
+        if caller == Caller::Root {
+            return Ok(());
+        }
+        self.authenticate(&caller, intent.deadline).await?;
+        Err(Problem::forbidden("only root may do this"))
+    }
+
+    /// Returns whether the caller is an admin, or fails with 401. The read is linearizable, because the local state may
+    /// still show a role that was revoked.
+    async fn is_admin(&self, caller: &Caller, deadline: Instant) -> Result<bool, Problem> {
+        let options = ReadOptions {
+            deadline,
+            level: Level::Linearizable,
+            min_position: None,
+        };
+        let asked = self.app.replica.ask(caller.clone(), WhoAmI, options);
+        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
+            .map_err(|error| Problem::from_replica(error, false, self.path_and_query()))?;
+        let me = answered.answer.map_err(Problem::refused)?;
+        Ok(me.role == UserRole::Admin)
+    }
+
+    /// Redirects to the leader with 307 if the request has `?redirect=true` and this node is not the leader. If the
+    /// leader or its URL is unknown, the request is handled as usual.
+    pub(crate) async fn check_redirect(&self, intent: &AdminIntent) -> Result<(), Problem> {
+        if !intent.redirect {
+            return Ok(());
+        }
+        let status = self.app.replica.status();
+        let Some(leader) = status.leader.filter(|leader| *leader != status.node) else {
+            return Ok(());
+        };
+        let cluster = self.app.replica.cluster(intent.deadline).await;
+        match cluster.nodes.into_iter().find(|node| node.id == leader) {
+            Some(node) => Err(Problem::from_replica(
+                ReplicaError::Redirect {
+                    client_url: node.client_url,
+                },
+                false,
+                self.path_and_query(),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Changes the cluster if the caller is allowed to, and records that in the audit. `node` is the node in the path.
+    pub(crate) async fn change_cluster<T>(
+        &self,
+        intent: &AdminIntent,
+        node: Option<u64>,
+        told: AuditEvent,
+        asked: impl Future<Output = Result<T, AdminError>>,
+    ) -> Result<T, Problem> {
+        let caller = intent.caller.clone()?;
+        let changed = async {
+            self.check_admin(intent, node).await?;
+            self.check_redirect(intent).await?;
+            // A joining node repeats its request many times.
+            let is_repeated = told.0 == AuditAction::AddNode;
+            if !is_repeated {
+                self.note_begun(caller.clone(), told.clone(), intent.deadline).await;
+            }
+            let changed = self.administer(intent.deadline, asked).await?;
+            if is_repeated {
+                self.note_once(caller.clone(), told.clone());
+            }
+            Ok(changed)
+        };
+        let changed = changed.await;
+        if let Err(problem) = &changed {
+            // Record the failure even if the action was already recorded as begun.
+            self.note_failed(Some(caller), told, problem);
+        }
+        changed
+    }
+
+    /// Waits for the replica's result. The replica enforces the deadline itself; the time-out here is a safety net.
+    pub(crate) async fn administer<T>(
+        &self,
+        deadline: Instant,
+        asked: impl Future<Output = Result<T, AdminError>>,
+    ) -> Result<T, Problem> {
+        let is_read = self.parts.method.is_safe();
+        tokio::time::timeout_at(deadline_with_slack(deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::CommitUnknown("no answer in time".to_owned()).into()))
+            .map_err(|error| Problem::from_admin(error, is_read, self.path_and_query()))
+    }
+}

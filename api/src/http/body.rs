@@ -1,0 +1,258 @@
+//! Reads request bodies, with limits on their size, duration and speed, and on the total bytes that this node holds.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::{Bytes, BytesMut};
+use futures::FutureExt;
+use http::request::Parts;
+use http_body_util::BodyExt;
+use tokio::time::Instant;
+
+use crate::admission::budget::{BODY_COPIES, Budget, LARGE_BYTES, Share};
+use crate::admission::concurrency::{Class, Permit};
+use crate::admission::offload::{HUGE_BYTES, block_in_place_if};
+use crate::admission::rate_key::RateKey;
+use crate::app::App;
+use crate::auth::{authenticate, sign_in};
+use crate::config::Limits;
+use crate::http::json::scan;
+use crate::http::problem::{Kind, Problem};
+use crate::metrics::Metrics;
+
+/// A small body that is incomplete after this time counts against its caller's share. The delay exists because many
+/// clients send head and body separately, and that alone must not cost a look-up of the caller.
+const UNCOUNTED_TIME_MAX: Duration = Duration::from_millis(50);
+/// A longer body also counts against its caller's share while the request waits for a lock or for other receipts.
+pub(crate) const WAITING_BYTES_MIN: usize = 4 << 10;
+/// The memory that a connection with an open request needs, besides the request's own bytes.
+const CONNECTION_BYTES: usize = 32 << 10;
+
+/// A body in memory, and its share of the budget for bodies.
+#[derive(Default)]
+pub(crate) struct Received {
+    pub(crate) bytes: Bytes,
+    pub(crate) share: Share,
+}
+
+/// A request extension for handlers that read the body themselves. The middleware deals with any unread remainder.
+#[derive(Clone)]
+pub(crate) struct Streamed {
+    pub(crate) body: Arc<tokio::sync::Mutex<Body>>,
+    pub(crate) declared_bytes: Option<u64>,
+}
+
+/// Reads the whole body. Its share of the budget grows with the bytes received, not with the declared length: declaring
+/// a length costs a client nothing and could lock others out.
+pub(crate) async fn read(
+    body: &mut Body,
+    declared_bytes: Option<u64>,
+    app: &App,
+    parts: &Parts,
+) -> Result<Received, Problem> {
+    let (limits, headers) = (&app.limits, &parts.headers);
+    let bytes_max = limits.body_bytes_max;
+    let too_large = || Problem::too_large(format!("a body may have at most {bytes_max} bytes"));
+    if declared_bytes.is_some_and(|bytes| bytes > bytes_max as u64) {
+        return Err(too_large());
+    }
+    let mut first = Bytes::new();
+    let mut all = BytesMut::new();
+    let mut share = Share::default();
+    let mut pace = Pace::begin(limits);
+    let mut place: Option<Permit> = None;
+    let late_at = Instant::now() + UNCOUNTED_TIME_MAX;
+    let mut late_share: Option<Waiting> = None;
+    loop {
+        let frame = match body.frame().now_or_never() {
+            Some(frame) => frame,
+            None => {
+                // Most bodies arrive with their headers, so a permit is taken only when there is a wait.
+                if place.is_none() {
+                    place = Some(app.acquire_permit(Class::Body, headers).await?);
+                }
+                let mut look_at = pace.next_check();
+                if Instant::now() < late_at {
+                    look_at = look_at.min(late_at);
+                } else if !share.is_large()
+                    && let Err(problem) = count_waiting(app, parts, first.len() + all.len(), &mut late_share).await
+                {
+                    // Do not drain the rest: waiting for it would hold the memory that was just refused.
+                    *body = Body::empty();
+                    return Err(problem);
+                }
+                match tokio::time::timeout_at(look_at, body.frame()).await {
+                    Ok(frame) => frame,
+                    Err(_) => {
+                        pace.check(first.len() + all.len())?;
+                        continue;
+                    }
+                }
+            }
+        };
+        let Some(part) = frame else { break };
+        let part = part.map_err(|error| Problem::bad_request(format!("failed to read the body: {error}")))?;
+        let Ok(data) = part.into_data() else { continue };
+        let bytes = first.len() + all.len() + data.len();
+        if bytes > bytes_max {
+            return Err(too_large());
+        }
+        if bytes > LARGE_BYTES && !share.is_large() {
+            late_share = None;
+            share = authenticate::share_for(app, headers, bytes).await;
+        }
+        app.bodies.grow_with_copies(&mut share, bytes, BODY_COPIES)?;
+        // Most bodies arrive in one piece, which needs no copy.
+        if first.is_empty() && all.is_empty() {
+            first = data;
+        } else {
+            all.extend_from_slice(&std::mem::take(&mut first));
+            all.extend_from_slice(&data);
+        }
+    }
+    let bytes = if all.is_empty() { first } else { all.freeze() };
+    drop(late_share);
+    let expanded = expanded_bytes(&bytes, limits);
+    if expanded > bytes.len() {
+        if expanded > LARGE_BYTES && !share.is_large() {
+            share = authenticate::share_for(app, headers, expanded).await;
+        }
+        app.bodies.grow_expanded(&mut share, expanded, limits)?;
+    }
+    Ok(Received { bytes, share })
+}
+
+/// The budget shares that a request with a small body holds while it waits.
+pub(crate) struct Waiting {
+    of_caller: Share,
+    /// Set only if the request has no valid token.
+    of_address: Option<Share>,
+}
+
+/// Counts the memory of a waiting request with a small body against its caller's share. The received bytes count three
+/// times, because they are also in the connection's read buffer and both buffers grow by doubling.
+pub(crate) async fn count_waiting(
+    app: &App,
+    parts: &Parts,
+    body_bytes: usize,
+    waiting: &mut Option<Waiting>,
+) -> Result<(), Problem> {
+    let waiting = match waiting {
+        Some(waiting) => waiting,
+        None => {
+            let caller = authenticate::limited_caller(app, &parts.headers).await;
+            let address = || RateKey::Address(sign_in::address(parts, &app.accounts.trusted_proxies));
+            waiting.insert(Waiting {
+                of_address: (caller == Some(RateKey::Anonymous)).then(|| Share::large(Some(address()))),
+                of_caller: caller.map_or_else(Share::default, |caller| Share::large(Some(caller))),
+            })
+        }
+    };
+    let headers = parts
+        .headers
+        .iter()
+        .map(|(name, value)| name.as_str().len() + value.len());
+    let head_bytes = parts.uri.path_and_query().map_or(0, |target| target.as_str().len()) + headers.sum::<usize>();
+    let bytes = (CONNECTION_BYTES + 3 * (head_bytes + body_bytes)).min(app.limits.bodies_bytes_max / 4);
+    if let Some(share) = &mut waiting.of_address {
+        app.anonymous_bodies.grow(share, bytes)?;
+    }
+    app.bodies.grow(&mut waiting.of_caller, bytes)
+}
+
+/// Creates the budget that divides the share of unauthenticated callers among their addresses.
+pub(crate) fn anonymous_budget(limits: &Limits, metrics: &Metrics) -> Budget {
+    let quarter = Limits {
+        bodies_bytes_max: limits.bodies_bytes_max / 4,
+        ..limits.clone()
+    };
+    Budget::of_bodies(&quarter, metrics)
+}
+
+/// Returns the maximum length of the body in canonical form. Growth counts only up to a caller's quarter of the budget,
+/// so that it alone never causes the refusal of a body that fits.
+pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
+    // A body grows by less than a factor of four, so this one stays small.
+    if body.len() <= LARGE_BYTES / 4 {
+        return body.len();
+    }
+    let expanded = body.len() + block_in_place_if(body.len() > HUGE_BYTES, || scan::growth(body));
+    expanded.min(limits.bodies_bytes_max / 4).max(body.len())
+}
+
+/// Checks that a body arrives fast enough. The check runs when the reader is waiting for data at the end of a window.
+pub(crate) struct Pace {
+    deadline: Instant,
+    window: Duration,
+    window_bytes_min: usize,
+    window_ends: Instant,
+    bytes_before: usize,
+}
+
+impl Pace {
+    pub(crate) fn begin(limits: &Limits) -> Self {
+        let now = Instant::now();
+        Self {
+            deadline: now + limits.body_read_timeout,
+            window: limits.body_window,
+            window_bytes_min: limits.body_window_bytes_min,
+            window_ends: now + limits.body_window,
+            bytes_before: 0,
+        }
+    }
+
+    pub(crate) fn next_check(&self) -> Instant {
+        self.window_ends.min(self.deadline)
+    }
+
+    /// Fails if the body is too slow. `bytes` is the total received so far.
+    pub(crate) fn check(&mut self, bytes: usize) -> Result<(), Problem> {
+        let now = Instant::now();
+        if now >= self.deadline {
+            return Err(Problem::new(
+                Kind::BodyTimeout,
+                "the request body took too long to arrive",
+            ));
+        }
+        if now < self.window_ends {
+            return Ok(());
+        }
+        if bytes - self.bytes_before < self.window_bytes_min {
+            return Err(Problem::new(Kind::BodyTimeout, "the request body arrived too slowly"));
+        }
+        (self.window_ends, self.bytes_before) = (now + self.window, bytes);
+        Ok(())
+    }
+}
+
+/// The maximum number of bytes to read and discard from a refused request. Draining lets a client that writes before it
+/// reads see the response instead of a connection reset.
+const DRAIN_BYTES_MAX: u64 = 16 << 20;
+const DRAIN_TIME_MAX: Duration = Duration::from_secs(2);
+
+pub(crate) async fn drain(mut body: Body, declared_bytes: Option<u64>, expects_continue: bool) {
+    // A client that waits for "100 Continue" has sent no body, and reading would ask for it.
+    if expects_continue || declared_bytes.is_some_and(|bytes| bytes > DRAIN_BYTES_MAX) {
+        return;
+    }
+    let drained = async {
+        let mut bytes = 0;
+        while bytes <= DRAIN_BYTES_MAX {
+            match body.frame().await {
+                Some(Ok(part)) => bytes += part.data_ref().map_or(0, |data| data.len() as u64),
+                Some(Err(_)) | None => return,
+            }
+        }
+    };
+    // If draining is cut short, the connection is closed after the response.
+    let _ = tokio::time::timeout(DRAIN_TIME_MAX, drained).await;
+}
+
+/// Drains a refused upload in the background, because it may be too long to wait for before responding.
+pub(crate) fn drain_in_background(mut body: Body, expects_continue: bool) {
+    if !expects_continue {
+        let drained = async move { while let Some(Ok(_)) = body.frame().await {} };
+        tokio::spawn(tokio::time::timeout(DRAIN_TIME_MAX, drained));
+    }
+}

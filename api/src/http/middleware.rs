@@ -1,0 +1,210 @@
+//! The middleware around every request: request id, rate limit, concurrency permit, reading the body, calling the
+//! handler, and a 500 if the handler panics.
+
+mod access_log;
+mod media_type;
+mod request_meta;
+mod user_rate;
+
+use std::panic::AssertUnwindSafe;
+use std::pin::pin;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::response::Response;
+use futures::FutureExt;
+use http::header::{self, HeaderValue};
+use http::request::Parts;
+use http::{HeaderMap, Request, StatusCode, Version};
+use hyper::body::Body as _;
+
+use crate::admission::budget::LARGE_BYTES;
+use crate::admission::concurrency::Class;
+use crate::admission::offload::{self, HUGE_BYTES, Offload};
+use crate::app::App;
+use crate::auth::sign_in;
+use crate::bus;
+use crate::http::body::{self, Received, Streamed};
+use crate::http::operation::{BodyKind, Operation, RouteKind};
+use crate::http::problem::{Kind, Problem};
+use crate::http::request::Call;
+use crate::http::response_budget;
+use crate::streams::socket;
+use request_meta::RequestMeta;
+
+pub(crate) use access_log::AccessLog;
+pub(crate) use user_rate::{check as check_rate, check_more as check_rate_of_more};
+
+/// Handles one request, from its headers to its response.
+pub(crate) async fn handle<F, Fut>(
+    app: Arc<App>,
+    operation: Arc<Operation>,
+    handler: F,
+    request: Request<Body>,
+) -> Response
+where
+    F: FnOnce(Call) -> Fut,
+    Fut: Future<Output = Result<Response, Problem>>,
+{
+    let started = Instant::now();
+    let (route, rule) = (operation.path, operation.rule);
+    let (mut parts, mut body) = request.into_parts();
+    if route == socket::ROUTE {
+        socket::copy_subprotocol_token(&mut parts.headers);
+    }
+    let withdrawn = match rule {
+        RouteKind::Read => crate::auth::revocation::root_token_revoked(&app, &parts.headers),
+        _ => None,
+    };
+    let rate = user_rate::verdict(&app, &parts, route, rule).await;
+    let mut attended = RequestMeta::of(&parts, route, rule, rate);
+    let request_id = attended.request_id();
+    let answered = AssertUnwindSafe(admit(&app, operation, &attended, parts, &mut body, handler))
+        .catch_unwind()
+        .await;
+    let response = match answered {
+        Ok(Ok(response)) => response,
+        Ok(Err(problem)) => {
+            match rule {
+                RouteKind::Write(BodyKind::Streamed) => body::drain_in_background(body, attended.expects_continue),
+                _ => body::drain(body, attended.declared_bytes, attended.expects_continue).await,
+            }
+            problem.into_response(&request_id)
+        }
+        Err(_panic) => {
+            // The panic hook has already reported the panic and its location.
+            let is_write = matches!(rule, RouteKind::Write(_));
+            Problem::internal("the request failed because of a bug in this node", is_write).into_response(&request_id)
+        }
+    };
+    let counted = count_response(&app, &attended, response).await;
+    let mut response = counted.unwrap_or_else(|problem| problem.into_response(&request_id));
+    if response.status() == StatusCode::UNAUTHORIZED && attended.has_token {
+        // RFC 6750, section 3.1.
+        let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
+    }
+    // A transaction takes several rate-limit tokens, so its handler supplies a newer verdict.
+    attended.rate = response.extensions_mut().remove().or(attended.rate);
+    attended.add_common_headers(&app, response.headers_mut());
+    attended.record(&app, response.status().as_u16(), started.elapsed());
+    crate::auth::revocation::close_stream_on(withdrawn, response)
+}
+
+/// Reads the request's body, acquires a permit and calls the handler.
+async fn admit<F, Fut>(
+    app: &Arc<App>,
+    operation: Arc<Operation>,
+    attended: &RequestMeta,
+    mut parts: Parts,
+    body: &mut Body,
+    handler: F,
+) -> Result<Response, Problem>
+where
+    F: FnOnce(Call) -> Fut,
+    Fut: Future<Output = Result<Response, Problem>>,
+{
+    // Check the limits before doing any work.
+    attended
+        .rate
+        .map_or(Ok(()), |verdict| user_rate::enforce(app, verdict))?;
+    let class = Class::of(attended.route, attended.rule);
+    class.map_or(Ok(()), |class| app.concurrency.check_capacity(class))?;
+    let mut lent = None;
+    let Received { bytes, share: _share } = match attended.rule {
+        RouteKind::Probe => Received::default(),
+        RouteKind::Read => {
+            if parts.version == Version::HTTP_2 {
+                // A read ignores its body, and the bytes received would otherwise stay in memory until the response.
+                *body = Body::empty();
+            }
+            Received::default()
+        }
+        RouteKind::Write(BodyKind::Streamed) => {
+            let body = Arc::new(tokio::sync::Mutex::new(std::mem::take(body)));
+            lent = Some(Arc::clone(&body));
+            parts.extensions.insert(Streamed {
+                body,
+                declared_bytes: attended.declared_bytes,
+            });
+            Received::default()
+        }
+        RouteKind::Write(rule) => {
+            media_type::check(&parts.headers, rule, body.is_end_stream())?;
+            body::read(body, attended.declared_bytes, app, &parts).await?
+        }
+    };
+    // Take the permit only after reading, so that slow bodies cannot lock out complete requests.
+    let place = match class {
+        Some(class) => Some(app.acquire_permit(class, &parts.headers).await?),
+        None => None,
+    };
+    let long = Arc::new(Offload::new(bytes.len() > LARGE_BYTES));
+    let call = Call {
+        app: Arc::clone(app),
+        operation,
+        parts,
+        body: bytes,
+        request_id: attended.request_id(),
+        permit: Mutex::new(place),
+        offload: Arc::clone(&long),
+        step: None,
+    };
+    let mut turn = None;
+    if call.body.len() > LARGE_BYTES {
+        authenticate_before_parsing(&call).await?;
+        let timeout = call.timeout().unwrap_or(app.limits.request_timeout);
+        turn = app.long_work.acquire_for_body(call.body.len(), timeout).await?;
+    }
+    let answered = offload::run(pin!(handler(call)), &long, turn).await;
+    if let Some(rest) = lent.and_then(Arc::into_inner) {
+        *body = rest.into_inner();
+    }
+    answered
+}
+
+/// Authenticates the caller of a huge body before parsing it. For other bodies, the API reports a 400 before a 401.
+async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
+    let (route, headers) = (call.operation.path, &call.parts.headers);
+    let needs_no_caller = sign_in::is_sign_in(route, call.operation.rule)
+        || route == bus::INCOMING_ROUTE
+        || sign_in::SIGN_UP_ROUTES.contains(&route) && call.app.accounts.is_sign_up(headers);
+    if call.body.len() <= HUGE_BYTES || needs_no_caller {
+        return Ok(());
+    }
+    let caller = call.app.accounts.caller(headers)??;
+    call.authenticate(&caller, call.deadline()?).await
+}
+
+/// Counts the response against the budget until it is written. For writes and errors, only large responses count; small
+/// ones are not worth refusing.
+async fn count_response(app: &App, attended: &RequestMeta, response: Response) -> Result<Response, Problem> {
+    let (bytes, is_success) = (
+        response_budget::uncounted_bytes(&response),
+        response.status().is_success(),
+    );
+    let is_large = bytes > LARGE_BYTES;
+    let counts = match attended.rule {
+        RouteKind::Probe => false,
+        RouteKind::Read if is_success => bytes > 0,
+        _ => is_large,
+    };
+    if !counts {
+        return Ok(response);
+    }
+    let credentials = if is_large {
+        attended.credentials()
+    } else {
+        HeaderMap::new()
+    };
+    let held = response_budget::count_response(app, &credentials, response).await;
+    held.map_err(|problem| match attended.rule {
+        // A 429 would wrongly imply that nothing was written.
+        RouteKind::Write(_) if is_success => Problem::new(
+            Kind::CommitUnknown,
+            "the write was applied, but this node holds too many unread responses to send this one",
+        ),
+        _ => problem,
+    })
+}

@@ -1,0 +1,145 @@
+//! The request metadata that is kept after the handler has consumed the request. It supplies the common response
+//! headers and the access log.
+
+use std::time::Duration;
+
+use http::header::{self, HeaderName, HeaderValue};
+use http::request::Parts;
+use http::{HeaderMap, Method};
+
+use super::access_log::{AccessLog, method_label};
+use super::user_rate::USER_POLICY;
+use crate::admission::rate_limit::Verdict;
+use crate::app::App;
+use crate::auth::sign_in;
+use crate::http::header_names::{X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER};
+use crate::http::operation::RouteKind;
+use crate::http::{dispatch, headers};
+
+const CREDENTIALS: [HeaderName; 2] = [header::AUTHORIZATION, X_USER];
+
+pub(super) struct RequestMeta {
+    pub(super) route: &'static str,
+    pub(super) rule: RouteKind,
+    method: Method,
+    request_id: HeaderValue,
+    caller: Option<HeaderValue>,
+    /// `Authorization` and `X-Quorate-User`.
+    credentials: [Option<HeaderValue>; 2],
+    level: Option<&'static str>,
+    pub(super) declared_bytes: Option<u64>,
+    pub(super) expects_continue: bool,
+    /// Whether a 401 would be about a token that the request carries.
+    pub(super) has_token: bool,
+    /// `None` if no rate limit applies.
+    pub(super) rate: Option<Verdict>,
+}
+
+impl RequestMeta {
+    pub(super) fn of(parts: &Parts, route: &'static str, rule: RouteKind, rate: Option<Verdict>) -> Self {
+        let level = match rule {
+            RouteKind::Read => level(parts.uri.query()),
+            RouteKind::Probe | RouteKind::Write(_) => None,
+        };
+        Self {
+            route,
+            rule,
+            method: parts.method.clone(),
+            request_id: headers::request_id(&parts.headers),
+            // Never log the token itself.
+            caller: match parts.headers.contains_key(header::AUTHORIZATION) {
+                true => Some(HeaderValue::from_static("(token)")),
+                false => parts.headers.get(X_USER).cloned(),
+            },
+            credentials: CREDENTIALS.map(|name| parts.headers.get(name).cloned()),
+            level,
+            declared_bytes: declared_bytes(&parts.headers),
+            expects_continue: parts.headers.contains_key(header::EXPECT),
+            // A sign-in is usually refused for its password, not for a token.
+            has_token: !sign_in::is_sign_in(route, rule) && headers::has_token(&parts.headers),
+            rate,
+        }
+    }
+
+    pub(super) fn request_id(&self) -> String {
+        self.request_id
+            .to_str()
+            .expect("a request id is visible ASCII")
+            .to_owned()
+    }
+
+    /// Returns the headers that identify the caller.
+    pub(super) fn credentials(&self) -> HeaderMap {
+        let both = CREDENTIALS.into_iter().zip(self.credentials.clone());
+        both.filter_map(|(name, value)| Some((name, value?))).collect()
+    }
+
+    /// Adds the headers that every response has, including errors.
+    pub(super) fn add_common_headers(&self, app: &App, headers: &mut HeaderMap) {
+        let status = app.replica.status();
+        headers.insert(X_REQUEST_ID, self.request_id.clone());
+        headers.insert(X_NODE, HeaderValue::from(status.node));
+        headers.insert(
+            X_LEADER,
+            status.leader.map_or(HeaderValue::from_static(""), HeaderValue::from),
+        );
+        headers.insert(X_TERM, HeaderValue::from(status.term));
+        if !headers.contains_key(X_POSITION) {
+            headers.insert(X_POSITION, dispatch::position_header(status.position));
+        }
+        if let Some(level) = self.level
+            && !headers.contains_key(X_LEVEL)
+        {
+            headers.insert(X_LEVEL, HeaderValue::from_static(level));
+        }
+        for (name, value) in self.rate.iter().flat_map(|verdict| verdict.headers(USER_POLICY)) {
+            headers.insert(name, value);
+        }
+    }
+
+    /// Records the request in the log and metrics. Message texts, passwords and error details, which may quote them,
+    /// are never logged.
+    pub(super) fn record(&self, app: &App, status: u16, took: Duration) {
+        let noted = AccessLog {
+            route: self.route,
+            method: method_label(&self.method),
+            status,
+            took,
+        };
+        let id = self.request_id.to_str().unwrap_or_default();
+        let caller = self
+            .caller
+            .as_ref()
+            .map_or("root", |caller| caller.to_str().unwrap_or("(not ASCII)"));
+        noted.record(app, id, caller);
+    }
+}
+
+/// Returns the requested read level for the response header, or `None` if it is not a valid level.
+fn level(query: Option<&str>) -> Option<&'static str> {
+    let asked = query
+        .unwrap_or_default()
+        .split('&')
+        .find_map(|pair| pair.strip_prefix("level="));
+    match asked {
+        None | Some("linearizable") => Some("linearizable"),
+        Some("local") => Some("local"),
+        Some(_) => None,
+    }
+}
+
+fn declared_bytes(headers: &HeaderMap) -> Option<u64> {
+    headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn levels() {
+        assert_eq!(level(None), Some("linearizable"));
+        assert_eq!(level(Some("limit=1&level=local")), Some("local"));
+        assert_eq!(level(Some("level=strong")), None);
+    }
+}

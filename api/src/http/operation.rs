@@ -1,0 +1,544 @@
+//! Declares the contract of a route.
+//!
+//! Every route has an `Operation` (see `routes`). The middleware reads its rule, the handler reads its query
+//! parameters, and `openapi` documents it for callers. The parts that all reads, all writes or all probes share are
+//! added here, so a declaration lists only what is specific to its route.
+
+use http::Method;
+use http::header::{self, HeaderName};
+use quorate_state_machine::Code;
+use quorate_state_machine::limits::{LIMIT_DEFAULT, LIMIT_MAX};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde_json::{Value, json};
+
+use crate::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
+use crate::http::header_names::{
+    IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_LEADER, X_LEVEL,
+    X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
+};
+use crate::http::problem::Kind;
+
+/// How the middleware treats a route.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RouteKind {
+    /// Health checks, metrics and unmatched paths. These are served even when the node is overloaded.
+    Probe,
+    Read,
+    Write(BodyKind),
+}
+
+/// Which body a write takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BodyKind {
+    /// No body is expected. If one is sent, it is read for the idempotency fingerprint and otherwise ignored.
+    Unused,
+    Json,
+    /// Like `Json`, but an empty body counts as an empty object.
+    OptionalJson,
+    /// A merge patch (RFC 7396), sent with its own media type or as plain JSON.
+    MergePatch,
+    /// A body of any type and size, which the handler reads as it arrives.
+    Streamed,
+}
+
+#[derive(Clone)]
+pub(crate) struct Operation {
+    pub(crate) method: Method,
+    /// The path pattern, for example `/v1/rooms/{room}`.
+    pub(crate) path: &'static str,
+    pub(crate) rule: RouteKind,
+    /// The `operationId`, which generated clients use as the method name.
+    pub(crate) id: String,
+    /// The section of the OpenAPI document. The route table sets it.
+    pub(crate) tag: &'static str,
+    pub(crate) summary: &'static str,
+    pub(crate) description: &'static str,
+    /// Descriptions of the path parameters that have no default description.
+    pub(crate) segments: Vec<PathParameter>,
+    /// The accepted query parameters. Any other one is refused with 400.
+    pub(crate) query: Vec<Parameter>,
+    pub(crate) headers: Vec<HeaderName>,
+    pub(crate) body: Option<SchemaOf>,
+    pub(crate) responses: Vec<ResponseSpec>,
+    pub(crate) errors: Vec<Kind>,
+    /// Whether the operation can be a step of a transaction.
+    pub(crate) allowed_in_transactions: bool,
+}
+
+/// A query parameter.
+#[derive(Clone, Copy)]
+pub(crate) struct Parameter {
+    pub(crate) name: &'static str,
+    pub(crate) about: &'static str,
+    /// A function that returns the parameter's JSON Schema.
+    pub(crate) schema: fn() -> Value,
+    pub(crate) occurrence: Occurrence,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Occurrence {
+    Optional,
+    Required,
+    /// The parameter may be given without a value.
+    MayBeEmpty,
+    /// The parameter may appear several times.
+    Repeated,
+}
+
+impl Parameter {
+    pub(crate) const fn optional(name: &'static str, schema: fn() -> Value, about: &'static str) -> Self {
+        Self {
+            name,
+            about,
+            schema,
+            occurrence: Occurrence::Optional,
+        }
+    }
+
+    pub(crate) const fn required(name: &'static str, schema: fn() -> Value, about: &'static str) -> Self {
+        Self {
+            name,
+            about,
+            schema,
+            occurrence: Occurrence::Required,
+        }
+    }
+
+    pub(crate) const fn repeated(name: &'static str, schema: fn() -> Value, about: &'static str) -> Self {
+        Self {
+            name,
+            about,
+            schema,
+            occurrence: Occurrence::Repeated,
+        }
+    }
+}
+
+/// A path parameter.
+#[derive(Clone, Copy)]
+pub(crate) struct PathParameter {
+    pub(crate) name: &'static str,
+    pub(crate) about: &'static str,
+    pub(crate) schema: SchemaOf,
+}
+
+pub(crate) const LEVEL: Parameter = Parameter::optional(
+    "level",
+    || json!({"type": "string", "enum": ["linearizable", "local"], "default": "linearizable"}),
+    "`linearizable` reflects every write that was acknowledged before the request began. `local` reads the \
+     node's own state, and works without a leader.",
+);
+
+pub(crate) const REDIRECT: Parameter = Parameter::optional(
+    "redirect",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "If true, a follower responds with 307 and the leader's URL instead of forwarding the request.",
+);
+
+pub(crate) const LIMIT: Parameter = Parameter::optional(
+    "limit",
+    || json!({"type": "integer", "minimum": 1, "maximum": LIMIT_MAX, "default": LIMIT_DEFAULT}),
+    "The maximum number of items to return.",
+);
+
+pub(crate) const CURSOR: Parameter = Parameter::optional(
+    "cursor",
+    || json!({"type": "string", "minLength": 3, "pattern": "^[a-z]([0-9A-Fa-f]{2})+$", "format": "quorate-cursor"}),
+    "The `next_cursor` of the previous page. It is opaque, and valid only for the same list.",
+);
+
+/// The maximum wait of a long poll. Proxies often close connections that are idle for longer.
+pub(crate) const WAIT_MS_MAX: u64 = 60_000;
+
+pub(crate) const WAIT_MS: Parameter = Parameter::optional(
+    "wait_ms",
+    || json!({"type": "integer", "minimum": 0, "maximum": WAIT_MS_MAX, "default": 0}),
+    "How many milliseconds to wait if there is nothing to return yet.",
+);
+
+/// Returns the schema of a seq. It has no maximum, because all numbers past the end of a room are treated alike.
+pub(crate) fn seq() -> Value {
+    json!({"type": "integer", "minimum": 0, "examples": [17]})
+}
+
+/// A function that returns a type's schema and registers the types that it refers to with the generator.
+pub(crate) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
+
+/// A successful response.
+#[derive(Clone)]
+pub(crate) struct ResponseSpec {
+    pub(crate) status: u16,
+    pub(crate) content: Content,
+    pub(crate) headers: Vec<HeaderName>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Content {
+    Nothing,
+    Json(SchemaOf),
+    /// Text of this media type.
+    Text(&'static str),
+    /// Opaque bytes.
+    Bytes,
+    /// A file, with the media type that it was uploaded with.
+    File,
+    /// Server-Sent Events. The schema has one field for each kind of event.
+    Events(SchemaOf),
+    /// A WebSocket with JSON frames in both directions.
+    Socket {
+        requests: SchemaOf,
+        answers: SchemaOf,
+    },
+}
+
+fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
+    generator.subschema_for::<T>()
+}
+
+/// Errors that any route can return.
+const COMMON_ERRORS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
+
+/// Errors of any route that needs a concurrency permit and access to the state.
+const ADMISSION_ERRORS: [Kind; 6] = [
+    Kind::Refused(Code::Unauthenticated),
+    Kind::Refused(Code::RateLimited),
+    Kind::Overloaded,
+    Kind::NoLeader,
+    Kind::NotReady,
+    Kind::ShuttingDown,
+];
+
+/// Errors of any route that writes to the Raft log.
+const WRITE_ERRORS: [Kind; 7] = [
+    Kind::BodyTimeout,
+    Kind::TooLarge,
+    Kind::Refused(Code::IdempotencyMismatch),
+    Kind::Refused(Code::PreconditionFailed),
+    Kind::Refused(Code::LockLost),
+    Kind::CommitUnknown,
+    Kind::DiskFull,
+];
+
+impl Operation {
+    /// Declares a `GET` that reads at the consistency level that the caller requests.
+    pub(crate) fn read(path: &'static str, id: &str, summary: &'static str) -> Self {
+        let mut this = Self::new(Method::GET, path, RouteKind::Read, id, summary);
+        this.query.push(LEVEL);
+        this.headers.extend([X_USER, REQUEST_TIMEOUT_MS, X_MIN_POSITION]);
+        this.errors(&ADMISSION_ERRORS)
+            .errors(&[Code::PositionExpired])
+            .with_path_errors()
+    }
+
+    /// Declares a write. It takes no body unless [`Self::json`] or a similar method adds one.
+    pub(crate) fn write(method: Method, path: &'static str, id: &str, summary: &'static str) -> Self {
+        let mut this = Self::new(method, path, RouteKind::Write(BodyKind::Unused), id, summary);
+        this.query.push(REDIRECT);
+        this.headers.extend([
+            X_USER,
+            REQUEST_TIMEOUT_MS,
+            IDEMPOTENCY_KEY,
+            header::IF_MATCH,
+            header::IF_NONE_MATCH,
+            IF_LOCK,
+        ]);
+        this.errors(&ADMISSION_ERRORS).errors(&WRITE_ERRORS).with_path_errors()
+    }
+
+    /// Declares a `PUT` of ephemeral data, such as typing, which is sent to other users but not stored.
+    pub(crate) fn ephemeral(path: &'static str, id: &str, summary: &'static str) -> Self {
+        let mut this = Self::new(Method::PUT, path, RouteKind::Write(BodyKind::Unused), id, summary);
+        this.headers.extend([X_USER, REQUEST_TIMEOUT_MS]);
+        this.errors(&ADMISSION_ERRORS)
+            .errors(&[Kind::BodyTimeout, Kind::TooLarge])
+            .with_path_errors()
+    }
+
+    /// Declares a `GET` that is served even when the node is overloaded.
+    pub(crate) fn probe(path: &'static str, id: &str, summary: &'static str) -> Self {
+        Self::new(Method::GET, path, RouteKind::Probe, id, summary)
+    }
+
+    pub(crate) fn post(path: &'static str, id: &str, summary: &'static str) -> Self {
+        Self::write(Method::POST, path, id, summary)
+    }
+
+    pub(crate) fn put(path: &'static str, id: &str, summary: &'static str) -> Self {
+        Self::write(Method::PUT, path, id, summary)
+    }
+
+    pub(crate) fn patch(path: &'static str, id: &str, summary: &'static str) -> Self {
+        Self::write(Method::PATCH, path, id, summary)
+    }
+
+    pub(crate) fn delete(path: &'static str, id: &str, summary: &'static str) -> Self {
+        Self::write(Method::DELETE, path, id, summary)
+    }
+
+    /// Creates a placeholder for requests that match no route. It is not documented, but uses the same middleware.
+    pub(crate) fn unmatched(label: &'static str) -> Self {
+        Self::new(Method::GET, label, RouteKind::Probe, "", "")
+    }
+
+    fn new(method: Method, path: &'static str, rule: RouteKind, id: &str, summary: &'static str) -> Self {
+        // Aliases under the `/api/` prefix need their own operation id.
+        let suffix = if path.starts_with("/api/") { "UnderApi" } else { "" };
+        Self {
+            method,
+            path,
+            rule,
+            id: format!("{id}{suffix}"),
+            tag: "",
+            summary,
+            description: "",
+            segments: Vec::new(),
+            query: Vec::new(),
+            headers: vec![X_REQUEST_ID],
+            body: None,
+            responses: Vec::new(),
+            errors: COMMON_ERRORS.to_vec(),
+            allowed_in_transactions: false,
+        }
+    }
+
+    /// Adds the errors that the path implies: the entity that it names may not exist, or the caller may lack access.
+    fn with_path_errors(self) -> Self {
+        let this = if self.path.contains('{') {
+            self.errors(&[Code::NotFound])
+        } else {
+            self
+        };
+        if this.path.contains("{room}") {
+            this.errors(&[Code::Forbidden, Code::NotAMember, Code::Banned])
+        } else {
+            this
+        }
+    }
+
+    /// Sets the description that follows the summary. Write it in full sentences.
+    pub(crate) fn description(mut self, about: &'static str) -> Self {
+        self.description = about;
+        self
+    }
+
+    /// Allows this write as a step of a transaction. Its handler must call `write` once and have no other side effects.
+    pub(crate) fn also_in_transactions(mut self) -> Self {
+        self.allowed_in_transactions = true;
+        self
+    }
+
+    /// Adds query parameters to those that the rule implies.
+    pub(crate) fn query(mut self, parameters: &[Parameter]) -> Self {
+        self.query.extend(parameters);
+        self
+    }
+
+    /// Describes the path parameter `{name}`.
+    pub(crate) fn segment<T: JsonSchema>(mut self, name: &'static str, about: &'static str) -> Self {
+        self.segments.push(PathParameter {
+            name,
+            about,
+            schema: schema_of::<T>,
+        });
+        self
+    }
+
+    pub(crate) fn takes(&self, parameter: Parameter) -> bool {
+        self.query.iter().any(|own| own.name == parameter.name)
+    }
+
+    /// Adds a request header to those that the rule implies.
+    pub(crate) fn header(mut self, name: HeaderName) -> Self {
+        self.headers.push(name);
+        self
+    }
+
+    /// Adds errors to those that the rule and the path imply.
+    pub(crate) fn errors<K: Into<Kind> + Copy>(mut self, kinds: &[K]) -> Self {
+        for kind in kinds {
+            let kind = (*kind).into();
+            if !self.errors.contains(&kind) {
+                self.errors.push(kind);
+            }
+        }
+        self
+    }
+
+    pub(crate) fn json<T: JsonSchema>(self) -> Self {
+        self.with_body(BodyKind::Json, schema_of::<T>)
+    }
+
+    /// Declares an optional JSON body. An empty body counts as an empty object.
+    pub(crate) fn optional_json<T: JsonSchema>(self) -> Self {
+        self.with_body(BodyKind::OptionalJson, schema_of::<T>)
+    }
+
+    pub(crate) fn merge_patch<T: JsonSchema>(self) -> Self {
+        self.with_body(BodyKind::MergePatch, schema_of::<T>)
+    }
+
+    /// Declares an upload. Uploads support neither conditions nor redirects, because the client would learn of a failed
+    /// condition or a redirect only after sending the last byte.
+    pub(crate) fn streamed(mut self) -> Self {
+        self.rule = RouteKind::Write(BodyKind::Streamed);
+        self.headers
+            .retain(|name| ![header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK].contains(name));
+        self.errors
+            .retain(|kind| !matches!(kind, Kind::Refused(Code::PreconditionFailed | Code::LockLost)));
+        self.without_redirect()
+    }
+
+    fn with_body(mut self, rule: BodyKind, schema: SchemaOf) -> Self {
+        self.rule = RouteKind::Write(rule);
+        self.body = Some(schema);
+        self.errors(&[Kind::UnsupportedMediaType])
+    }
+
+    /// Declares an administrative operation. It is not a state machine command, so conditions cannot be checked and
+    /// idempotency keys cannot conflict.
+    pub(crate) fn admin(mut self) -> Self {
+        let conditions = [header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK];
+        self.headers.retain(|name| !conditions.contains(name));
+        let of_the_log = [Code::IdempotencyMismatch, Code::PreconditionFailed, Code::LockLost];
+        self.errors
+            .retain(|kind| !of_the_log.iter().any(|code| *kind == Kind::Refused(*code)));
+        // The replica can refuse with these codes (`replica::AdminError`).
+        self.errors(&[
+            Code::Forbidden,
+            Code::NotFound,
+            Code::AlreadyExists,
+            Code::Conflict,
+            Code::Invalid,
+        ])
+        .errors(&[Kind::DiskFull])
+    }
+
+    /// Declares that the command takes no idempotency key, so its result is never replayed.
+    pub(crate) fn without_idempotency_key(mut self) -> Self {
+        self.headers.retain(|name| *name != IDEMPOTENCY_KEY);
+        self.errors
+            .retain(|kind| *kind != Kind::Refused(Code::IdempotencyMismatch));
+        self
+    }
+
+    /// Declares that the read cannot wait for a position, because it does not query a single node's state.
+    pub(crate) fn without_min_position(mut self) -> Self {
+        self.headers.retain(|name| *name != X_MIN_POSITION);
+        self.errors.retain(|kind| *kind != Kind::Refused(Code::PositionExpired));
+        self
+    }
+
+    /// Declares that the receiving node performs the write itself and never redirects it.
+    pub(crate) fn without_redirect(mut self) -> Self {
+        self.query.retain(|parameter| parameter.name != REDIRECT.name);
+        self
+    }
+
+    /// Adds a JSON response without an ETag.
+    pub(crate) fn responds<T: JsonSchema>(self, status: u16) -> Self {
+        self.add_response(status, Content::Json(schema_of::<T>), &[])
+    }
+
+    /// Adds a 200 response with an entity and its ETag. A read also gets `If-None-Match` and a 304 response.
+    pub(crate) fn entity<T: JsonSchema>(self) -> Self {
+        let this = self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG]);
+        if this.rule == RouteKind::Read {
+            this.header(header::IF_NONE_MATCH)
+                .add_response(304, Content::Nothing, &[header::ETAG])
+        } else {
+            this
+        }
+    }
+
+    /// Adds a 200 response with an entity whose representation changes over time under the same ETag, so there is no
+    /// 304.
+    pub(crate) fn volatile_entity<T: JsonSchema>(self) -> Self {
+        self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG])
+    }
+
+    /// Adds a 201 response with a new entity, its ETag and its location.
+    pub(crate) fn created<T: JsonSchema>(self) -> Self {
+        self.add_response(201, Content::Json(schema_of::<T>), &[header::ETAG, header::LOCATION])
+    }
+
+    pub(crate) fn no_content(self) -> Self {
+        self.add_response(204, Content::Nothing, &[])
+    }
+
+    /// Adds a 202 response: the request is recorded, and the work continues in the background.
+    pub(crate) fn accepted(self) -> Self {
+        self.add_response(202, Content::Nothing, &[])
+    }
+
+    /// Adds a response with one page of a list, and the `limit` and `cursor` parameters.
+    pub(crate) fn list<T: JsonSchema>(self) -> Self {
+        self.query(&[LIMIT, CURSOR])
+            .add_response(200, Content::Json(schema_of::<T>), &[header::LINK])
+    }
+
+    pub(crate) fn text(self, media_type: &'static str) -> Self {
+        self.add_response(200, Content::Text(media_type), &[])
+    }
+
+    /// Adds a binary response with its SHA-256 digest in a header.
+    pub(crate) fn bytes(self) -> Self {
+        self.add_response(200, Content::Bytes, &[X_SHA256])
+    }
+
+    /// Adds the responses of a download: the whole file (200), a range (206), or not modified (304).
+    pub(crate) fn file(mut self) -> Self {
+        self.headers
+            .extend([header::RANGE, header::IF_RANGE, header::IF_NONE_MATCH]);
+        self.errors(&[Kind::RangeNotSatisfiable])
+            .add_response(200, Content::File, &[header::ETAG])
+            .add_response(206, Content::File, &[header::ETAG, header::CONTENT_RANGE])
+            .add_response(304, Content::Nothing, &[header::ETAG])
+    }
+
+    /// Adds a JSON response whose schema is specified elsewhere.
+    pub(crate) fn any_json(self) -> Self {
+        self.add_response(200, Content::Json(|_| json_schema!({"type": "object"})), &[])
+    }
+
+    /// Adds an event stream as the response. `Events` lists its events.
+    pub(crate) fn events<Events: JsonSchema>(self) -> Self {
+        self.add_response(200, Content::Events(schema_of::<Events>), &[X_ACCEL_BUFFERING])
+    }
+
+    /// Adds an upgrade to a WebSocket. `Requests` and `Answers` describe the frames of the client and of the server.
+    pub(crate) fn socket<Requests: JsonSchema, Answers: JsonSchema>(self) -> Self {
+        let frames = Content::Socket {
+            requests: schema_of::<Requests>,
+            answers: schema_of::<Answers>,
+        };
+        self.add_response(101, frames, &[])
+    }
+
+    /// Adds a response with the given headers and the standard headers of the rule.
+    fn add_response(mut self, status: u16, content: Content, headers: &[HeaderName]) -> Self {
+        let of_the_log = [header::IF_MATCH, IDEMPOTENCY_KEY];
+        let replayed =
+            matches!(self.rule, RouteKind::Write(_)) && of_the_log.iter().all(|name| self.headers.contains(name));
+        let mut headers = headers.to_vec();
+        headers.extend(self.standard_headers());
+        headers.extend(replayed.then_some(IDEMPOTENCY_REPLAYED));
+        self.responses.push(ResponseSpec {
+            status,
+            content,
+            headers,
+        });
+        self
+    }
+
+    /// Returns the headers that the middleware adds to every response, including errors.
+    pub(crate) fn standard_headers(&self) -> Vec<HeaderName> {
+        let mut headers = vec![X_REQUEST_ID, X_NODE, X_LEADER, X_TERM, X_POSITION];
+        if self.rule == RouteKind::Read {
+            headers.push(X_LEVEL);
+        }
+        if self.rule != RouteKind::Probe {
+            headers.extend([RATE_LIMIT_POLICY, RATE_LIMIT]);
+        }
+        headers
+    }
+}

@@ -1,0 +1,144 @@
+//! Counts a response against the node's memory budget for responses until it has been written.
+
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use axum::body::Body;
+use axum::response::Response;
+use bytes::Bytes;
+use http::HeaderMap;
+use hyper::body::{Body as HttpBody, Frame, SizeHint};
+
+use crate::admission::budget::{Budget, Share};
+use crate::app::App;
+use crate::auth::authenticate;
+use crate::http::problem::Problem;
+
+/// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
+/// that was passed whole would sit uncounted in the connection's buffer.
+const PIECE_BYTES: usize = 64 << 10;
+/// Shorter responses are not counted, because their headers take as much memory.
+const COUNTED_BYTES_MIN: u64 = 1 << 10;
+
+/// A response extension that marks the response as already counted.
+#[derive(Clone)]
+struct Counted;
+
+/// Returns the number of bytes of the response that are not counted yet. Streams count their own chunks.
+pub(crate) fn uncounted_bytes(response: &Response) -> usize {
+    match response.body().size_hint().exact() {
+        Some(bytes) if bytes >= COUNTED_BYTES_MIN && response.extensions().get::<Counted>().is_none() => {
+            usize::try_from(bytes).unwrap_or(usize::MAX)
+        }
+        _ => 0,
+    }
+}
+
+/// Counts the response against its caller's share of the budget. Fails if the budget has no space for it.
+pub(crate) async fn count_response(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
+    let share = authenticate::share_for(app, headers, uncounted_bytes(&response)).await;
+    count_in(&app.responses, share, response)
+}
+
+fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Problem> {
+    match uncounted_bytes(&response) {
+        0 => Ok(response),
+        bytes => {
+            budget.grow(&mut share, bytes)?;
+            Ok(attach_share(share, bytes as u64, response))
+        }
+    }
+}
+
+/// Attaches a share that was reserved in advance, for a response that must not be refused at this point.
+pub(crate) fn attach_share(share: Share, bytes: u64, mut response: Response) -> Response {
+    response.extensions_mut().insert(Counted);
+    response.map(|body| {
+        Body::new(CountedBody {
+            body,
+            piece: Bytes::new(),
+            left: bytes,
+            _share: share,
+        })
+    })
+}
+
+struct CountedBody {
+    body: Body,
+    /// Data that was read from the body but not passed on yet.
+    piece: Bytes,
+    left: u64,
+    _share: Share,
+}
+
+impl HttpBody for CountedBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        while self.piece.is_empty() {
+            let Some(frame) = ready!(Pin::new(&mut self.body).poll_frame(cx)?) else {
+                return Poll::Ready(None);
+            };
+            match frame.into_data() {
+                Ok(data) => self.piece = data,
+                Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
+            }
+        }
+        let bytes = self.piece.len().min(PIECE_BYTES);
+        self.left -= bytes as u64;
+        Poll::Ready(Some(Ok(Frame::data(self.piece.split_to(bytes)))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.left == 0
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        SizeHint::with_exact(self.left)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http_body_util::BodyExt;
+    use prometheus::Registry;
+
+    use super::*;
+    use crate::config::Limits;
+    use crate::metrics::Metrics;
+
+    fn budget(answers_bytes_max: usize) -> Budget {
+        let limits = Limits {
+            answers_bytes_max,
+            ..Limits::default()
+        };
+        Budget::of_responses(&limits, &Metrics::new(Registry::new()))
+    }
+
+    #[tokio::test]
+    async fn a_response_is_sent_in_pieces_and_then_releases_its_share() {
+        let budget = budget(200 << 10);
+        let text: Vec<u8> = (0..150 << 10).map(|n: u32| (n % 251) as u8).collect();
+        let answer = || count_in(&budget, Share::default(), Response::new(Body::from(text.clone())));
+        let mut first = answer().unwrap().into_body();
+        assert_eq!(first.size_hint().exact(), Some(150 << 10));
+        assert_eq!(answer().unwrap_err().code(), "overloaded");
+        let (mut got, mut pieces) = (Vec::new(), 0);
+        while let Some(frame) = first.frame().await {
+            got.extend_from_slice(&frame.unwrap().into_data().unwrap());
+            pieces += 1;
+        }
+        assert_eq!((pieces, got == text), (3, true));
+        drop(first);
+        assert!(answer().is_ok());
+    }
+
+    #[tokio::test]
+    async fn what_is_small_or_has_no_length_is_not_counted() {
+        let budget = budget(0);
+        assert!(count_in(&budget, Share::default(), Response::new(Body::from("short"))).is_ok());
+        let endless = futures::stream::iter([Ok::<_, axum::Error>(Bytes::from(vec![0; 4096]))]);
+        assert!(count_in(&budget, Share::default(), Response::new(Body::from_stream(endless))).is_ok());
+    }
+}

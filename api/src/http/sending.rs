@@ -1,0 +1,142 @@
+//! Validates messages to be sent, turns them into a command, and builds the response. Both HTTP (`routes::chat::messages`)
+//! and WebSockets (`socket`) use this module.
+
+use quorate_client::wire;
+use quorate_state_machine::apply::{Sent, SentBatch};
+use quorate_state_machine::codec::Since;
+use quorate_state_machine::{FileId, Mentions, NewMessage, SendMessages, Seq, fields, files};
+
+use crate::http::checks;
+use crate::http::json::bodies::{BatchPost, PostBatch};
+use crate::http::problem::Problem;
+use crate::render::time::{format_ms, parse_ms};
+
+/// One message or an atomic batch of messages, already checked against the size limits.
+#[derive(Debug)]
+pub(crate) struct MessagesToSend {
+    messages: Vec<BatchPost>,
+    batch: bool,
+}
+
+impl MessagesToSend {
+    /// Checks the size of a single message. The size checks (413) run before `into_command` checks the fields (400).
+    pub(crate) fn one(post: impl Into<BatchPost>) -> Result<Self, Problem> {
+        let message: BatchPost = post.into();
+        if message.sender.is_some() || message.sent_at.is_some() {
+            return Err(Problem::bad_request("sender and sent_at are allowed only in a batch"));
+        }
+        check_size(&message)?;
+        Ok(Self {
+            messages: vec![message],
+            batch: false,
+        })
+    }
+
+    /// Checks the number of messages in a batch and the size of each.
+    pub(crate) fn batch(batch: PostBatch) -> Result<Self, Problem> {
+        let messages: Vec<BatchPost> = batch.messages.0.into_iter().map(|message| message.0).collect();
+        checks::batch_size(messages.len())?;
+        messages.iter().try_for_each(check_size)?;
+        Ok(Self { messages, batch: true })
+    }
+
+    /// Validates the fields of each message (400) and builds the command.
+    pub(crate) fn into_command(self, room: String) -> Result<SendMessages, Problem> {
+        Ok(SendMessages {
+            room,
+            messages: self.messages.into_iter().map(new_message).collect::<Result<_, _>>()?,
+            batch: self.batch,
+        })
+    }
+}
+
+/// Builds the response for a single message.
+pub(crate) fn render_sent(sent: &Sent) -> wire::Sent {
+    wire::Sent {
+        room: sent.room.clone(),
+        seq: sent.seq.0,
+        rev: sent.rev.0,
+        sent_at: format_ms(sent.sent_at_ms),
+        sender: sent.sender.clone(),
+        status: "committed".to_owned(),
+    }
+}
+
+/// Builds the response for a batch, which has at least one message.
+pub(crate) fn render_sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::SentBatch {
+    // The seqs may be out of order if some of the messages had already been sent.
+    let (first, last) = (seqs.iter().min(), seqs.iter().max());
+    wire::SentBatch {
+        room: room.clone(),
+        first_seq: first.map_or(0, |seq| seq.0),
+        last_seq: last.map_or(0, |seq| seq.0),
+        seqs: seqs.iter().map(|seq| seq.0).collect(),
+        rev: rev.0,
+    }
+}
+
+/// Checks the size limits of one message (413).
+fn check_size(message: &BatchPost) -> Result<(), Problem> {
+    checks::text(&message.text)?;
+    message.attributes.as_ref().map_or(Ok(()), checks::attributes_size)
+}
+
+/// Validates the fields of one message (400) and converts it for the state machine.
+fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
+    let BatchPost {
+        text,
+        client_id,
+        kind,
+        reply_to,
+        attributes,
+        sender,
+        sent_at,
+        thread,
+        mentions,
+        files,
+    } = message;
+    checks::optional(client_id.as_deref(), fields::client_id)?;
+    checks::optional(kind.as_deref(), fields::kind)?;
+    if let Some(sender) = &sender {
+        checks::name("sender", sender)?;
+    }
+    reply_to.map_or(Ok(()), checks::reply_to)?;
+    let mentions = mentions.map_or(Mentions::Nobody, self::mentions);
+    mentions.check(thread.is_some()).map_err(Problem::refused)?;
+    let files: Vec<FileId> = files
+        .0
+        .iter()
+        .map(|id| id.parse())
+        .collect::<Result<_, _>>()
+        .map_err(Problem::refused)?;
+    files::check_list(&files).map_err(Problem::refused)?;
+    Ok(NewMessage {
+        text,
+        client_id,
+        kind,
+        reply_to: reply_to.map(Seq),
+        attributes: attributes.map(checks::attributes).transpose()?,
+        sender,
+        sent_at_ms: sent_at.as_deref().map(sent_at_ms).transpose()?,
+        thread: Since(thread.map(Seq)),
+        mentions: Since(mentions),
+        files: Since(files),
+    })
+}
+
+/// Converts the mentions of a message. An empty list means that nobody is mentioned.
+pub(crate) fn mentions(mentions: wire::Mentions) -> Mentions {
+    match mentions {
+        wire::Mentions::Room => Mentions::Room,
+        wire::Mentions::Users(users) if users.is_empty() => Mentions::Nobody,
+        wire::Mentions::Users(users) => Mentions::Users(users),
+    }
+}
+
+fn sent_at_ms(text: &str) -> Result<u64, Problem> {
+    let ms = parse_ms(text)
+        .and_then(|ms| u64::try_from(ms).ok())
+        .ok_or_else(|| Problem::bad_request("sent_at must be an RFC 3339 time, not before 1970"))?;
+    fields::sent_at_ms(ms).map_err(Problem::refused)?;
+    Ok(ms)
+}

@@ -1,0 +1,180 @@
+//! Routes for external identities: users who sign in with a JSON Web Token (JWT) issued by another system.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::apply::SessionCreated;
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::{
+    Caller, Code, Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity, fields,
+};
+use serde_json::json;
+
+use super::passwords;
+use crate::auth::issuers::{JWT_BYTES_MAX, VerifiedToken};
+use crate::auth::token;
+use crate::http::checks;
+use crate::http::operation::{Operation, Parameter};
+use crate::http::problem::{Kind, Problem};
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::{Call, SignIn};
+use crate::render::time;
+use crate::routes::Table;
+
+const ISSUER: Parameter = Parameter::required(
+    "issuer",
+    || json!({"type": "string", "minLength": 1, "maxLength": 512}),
+    "The `iss` claim of the identity's JWTs.",
+);
+const SUBJECT: Parameter = Parameter::required(
+    "subject",
+    || json!({"type": "string", "minLength": 1, "maxLength": 255}),
+    "The `sub` claim of the identity's JWTs.",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    const IDENTITIES: &str = "/v1/users/{user}/identities";
+    table
+        .section("Sessions")
+        .add(
+            Operation::read(IDENTITIES, "listIdentities", "List a user's external identities")
+                .description("For the user, admins and root.")
+                .responds::<wire::IdentityList>(200)
+                .errors(&[Code::Forbidden]),
+            list,
+        )
+        .add(
+            Operation::post(IDENTITIES, "addIdentity", "Link an external identity to a user")
+                .description(
+                    "Users prove the identity with a JWT. Admins and root may give the issuer and subject instead.",
+                )
+                .json::<wire::NewIdentity>()
+                .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
+                .no_content()
+                .also_in_transactions(),
+            add,
+        )
+        .add(
+            Operation::delete(IDENTITIES, "removeIdentity", "Unlink an external identity from a user")
+                .description("The user's sessions stay valid.")
+                .query(&[ISSUER, SUBJECT])
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            remove,
+        )
+}
+
+/// Exchanges a JWT for a new session. If the request carries a session token, extends that session instead.
+pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Response, Problem> {
+    let (jwt, device) = (session.jwt, session.device);
+    let sign_in = call.sign_in()?;
+    check_size(&jwt)?;
+    checks::optional(device.as_deref(), fields::device)?;
+    let own = match sign_in.intent.caller() {
+        Ok(Caller::Session(token)) => Some(token),
+        _ => None,
+    };
+    let SignIn { intent, .. } = call.admit_sign_in(sign_in).await?;
+    let refused = |about, problem: &Problem| call.note_refused(None, (AuditAction::SignIn, about), problem);
+    let proven = call.app.issuers.verify(&jwt, intent.deadline()).await;
+    let VerifiedToken {
+        identity,
+        new_user: new,
+        ttl_ms,
+    } = proven.inspect_err(|problem| refused(Vec::new(), problem))?;
+    // Limit the rate even for valid JWTs, because each sign-in writes to the log.
+    let allowed = call.app.sign_ins.check(&call.parts, &identity.subject);
+    allowed.inspect_err(|problem| refused(vec![AuditDetail::Identity(identity.clone())], problem))?;
+    let (secret, committed) = match own {
+        Some(token) => {
+            let prolong = ProlongSession {
+                identity,
+                token,
+                ttl_ms,
+            };
+            (call.token().unwrap_or_default(), call.write(intent, prolong).await?)
+        }
+        None => {
+            let secret = token::new();
+            let begin = SignInAs {
+                identity,
+                new,
+                token: token::hash(&secret),
+                device,
+                ttl_ms,
+            };
+            (secret, call.write(intent, begin).await?)
+        }
+    };
+    let SessionCreated { user, expires_at_ms } = &committed.result;
+    let session = wire::Session {
+        // A session's number is the revision that created it.
+        session: own.is_none().then_some(committed.position.revision.0),
+        token: secret,
+        expires_at: time::format_ms(*expires_at_ms),
+        user: user.clone(),
+    };
+    Ok(passwords::secret_response(&session)?.with_commit(&committed))
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let user = call.name("user")?;
+    let read = call.read(intent, ListIdentities { user }).await?;
+    let shown = |identity: Identity| wire::Identity {
+        issuer: identity.issuer,
+        subject: identity.subject,
+    };
+    let list = wire::IdentityList {
+        identities: read.answer.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+pub(super) async fn add(call: Call) -> Result<Response, Problem> {
+    let new: wire::NewIdentity = call.json()?;
+    let mut intent = call.write_intent()?;
+    let user = call.name("user")?;
+    let (identity, proven) = match new {
+        wire::NewIdentity::Said(wire::Identity { issuer, subject }) => (Identity { issuer, subject }, false),
+        wire::NewIdentity::Proven(wire::IdentityProof { jwt }) => {
+            check_size(&jwt)?;
+            intent = intent.authenticated(&call).await?;
+            let proven = call.app.issuers.verify(&jwt, intent.deadline()).await?;
+            (proven.identity, true)
+        }
+    };
+    identity.check().map_err(Problem::refused)?;
+    let link = LinkIdentity { user, identity, proven };
+    let committed = call.write(intent, link).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let intent = call.write_intent_of(&params)?;
+    let user = call.name("user")?;
+    let named = |name: &str| {
+        let missing = || Problem::bad_request(format!("the query parameter {name} is required"));
+        params.get(name).map(str::to_owned).ok_or_else(missing)
+    };
+    let identity = Identity {
+        issuer: named("issuer")?,
+        subject: named("subject")?,
+    };
+    identity.check().map_err(Problem::refused)?;
+    let committed = call.write(intent, UnlinkIdentity { user, identity }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn check_size(jwt: &str) -> Result<(), Problem> {
+    match jwt.len() {
+        0 => Err(Problem::bad_request("jwt must not be empty")),
+        bytes if bytes > JWT_BYTES_MAX => {
+            let detail = format!("jwt: a token may have at most {JWT_BYTES_MAX} bytes, this one has {bytes}");
+            Err(Problem::bad_request(detail))
+        }
+        _ => Ok(()),
+    }
+}

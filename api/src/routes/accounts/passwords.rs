@@ -1,0 +1,147 @@
+//! Routes that give access without the user's password: an admin opens a session for a user, or allows a password
+//! reset.
+
+use axum::response::Response;
+use http::{HeaderValue, StatusCode, header};
+use quorate_client::wire;
+use quorate_state_machine::apply::SessionCreated;
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::{AllowPassword, CheckPasswordToken, Code, OpenSession, SetPassword, fields};
+use unicode_normalization::UnicodeNormalization;
+
+use crate::auth::{sign_in, token};
+use crate::http::checks;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::{Call, SignIn};
+use crate::render::time;
+use crate::routes::Table;
+
+/// The lifetime of a password reset token. It is a day, because a user who gets it by email may not read it sooner.
+const PASSWORD_TOKEN_TTL_MS: u64 = 24 * 60 * 60 * 1000;
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Sessions")
+        .add(
+            Operation::post(
+                "/v1/users/{user}/sessions",
+                "openSession",
+                "Sign a user in without a password",
+            )
+            .description("For admins and root. Meant for an app's back end that authenticates its users itself.")
+            .without_idempotency_key()
+            .optional_json::<wire::OpenSession>()
+            .responds::<wire::Session>(201)
+            .errors(&[Code::Forbidden, Code::Conflict]),
+            open,
+        )
+        .add(
+            Operation::post(
+                "/v1/users/{user}/password-reset",
+                "allowPassword",
+                "Create a password reset token",
+            )
+            .description(
+                "For admins and root. The token works once. It expires after a day, or when a new one is made.",
+            )
+            .without_idempotency_key()
+            .responds::<wire::PasswordToken>(201)
+            .errors(&[Code::Forbidden, Code::Conflict]),
+            create_reset_token,
+        )
+        .add(
+            Operation::put(
+                sign_in::PASSWORD_ROUTE,
+                "setPassword",
+                "Set a new password with a reset token",
+            )
+            .description("Needs no sign-in. Ends all sessions of the user.")
+            .without_idempotency_key()
+            .json::<wire::NewPassword>()
+            .errors(&[Code::Conflict])
+            .no_content(),
+            set,
+        )
+}
+
+pub(super) async fn open(call: Call) -> Result<Response, Problem> {
+    let wire::OpenSession { device, ttl_ms } = call.json_or_default()?;
+    let intent = call.write_intent()?.without_key();
+    let user = call.name("user")?;
+    checks::optional(device.as_deref(), fields::device)?;
+    let ttl_ms = ttl_ms.unwrap_or(call.app.accounts.session_ttl_ms);
+    fields::session_ttl_ms(ttl_ms).map_err(Problem::refused)?;
+    let token = token::new();
+    let command = OpenSession {
+        user,
+        token: token::hash(&token),
+        device,
+        ttl_ms,
+    };
+    let committed = call.write(intent, command).await?;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
+    let session = wire::Session {
+        session: Some(committed.position.revision.0),
+        token,
+        expires_at: time::format_ms(*expires_at_ms),
+        user: user.clone(),
+    };
+    Ok(secret_response(&session)?.with_commit(&committed))
+}
+
+pub(super) async fn create_reset_token(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?.without_key();
+    let token = token::for_password();
+    let command = AllowPassword {
+        user: call.name("user")?,
+        token: token::hash(&token),
+        ttl_ms: PASSWORD_TOKEN_TTL_MS,
+    };
+    let committed = call.write(intent, command).await?;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
+    let given = wire::PasswordToken {
+        user: user.clone(),
+        token,
+        expires_at: time::format_ms(*expires_at_ms),
+    };
+    Ok(secret_response(&given)?.with_commit(&committed))
+}
+
+pub(super) async fn set(call: Call) -> Result<Response, Problem> {
+    let wire::NewPassword { token, password } = call.json()?;
+    let sign_in = call.sign_in()?;
+    let user: String = call.name("user")?.nfc().collect();
+    checks::password(&password)?;
+    let SignIn { intent, read } = call.admit_sign_in(sign_in).await?;
+    let refused = |problem: &Problem| {
+        let told = (AuditAction::SetPassword, vec![AuditDetail::User(user.clone())]);
+        call.note_refused(None, told, problem);
+    };
+    let from = call.app.sign_ins.check(&call.parts, &user).inspect_err(refused)?;
+
+    let token = token::hash(&token);
+    let asked = CheckPasswordToken {
+        user: user.clone(),
+        token,
+    };
+    if !call.read(read, asked).await?.answer {
+        let problem = Problem::unauthenticated("the token for a new password is wrong, used or too old");
+        refused(&problem);
+        return Err(problem);
+    }
+    let password_hash = call.app.hasher.hash(password, Some(from)).await?;
+    let command = SetPassword {
+        user,
+        token,
+        password_hash,
+    };
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Builds a 201 response that contains a secret and therefore must not be cached.
+pub(super) fn secret_response<T: serde::Serialize>(answer: &T) -> Result<Response, Problem> {
+    Ok(reply::json(StatusCode::CREATED, answer)?.with(header::CACHE_CONTROL, HeaderValue::from_static("no-store")))
+}

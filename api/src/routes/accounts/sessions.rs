@@ -1,0 +1,208 @@
+//! Routes to sign in, sign out and manage sessions.
+
+use axum::response::Response;
+use http::{HeaderValue, StatusCode, header};
+use quorate_client::wire;
+use quorate_state_machine::apply::SessionCreated;
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::limits::NAME_BYTES_MAX;
+use quorate_state_machine::{
+    Code, CreateSession, EndOneSession, EndSession, GetPasswordHash, ListSessions, Me, Revision, Session, WhoAmI,
+    fields,
+};
+use serde_json::json;
+use unicode_normalization::UnicodeNormalization;
+
+use super::identities;
+use crate::auth::{sign_in, token};
+use crate::http::checks;
+use crate::http::operation::{Operation, Parameter};
+use crate::http::params::Params;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::{Call, SignIn};
+use crate::render::{time, views};
+use crate::routes::Table;
+
+const USER: Parameter = Parameter::optional(
+    "user",
+    || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
+    "The user who owns the sessions. Defaults to the caller. Only admins and root may name another user.",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Sessions")
+        .add(
+            Operation::post(sign_in::ROUTE, "signIn", "Sign in")
+                .description(
+                    "Takes a password, or a JWT from a configured issuer. The returned token identifies the caller on \
+                     every node until the session ends, and is shown only once. Sending a JWT together with a \
+                     session token extends that session.",
+                )
+                .without_idempotency_key()
+                .json::<wire::SignIn>()
+                .errors(&[Code::AlreadyExists, Code::Conflict])
+                .responds::<wire::Session>(201),
+            create,
+        )
+        .add(
+            Operation::delete(
+                "/v1/sessions/current",
+                "signOut",
+                "End the session that the request is made with",
+            )
+            .without_idempotency_key()
+            .errors(&[Code::NotFound])
+            .no_content(),
+            delete_current,
+        )
+        .add(
+            Operation::read("/v1/sessions", "listSessions", "List the caller's sessions")
+                .description("Oldest first. Tokens are not included.")
+                .query(&[USER])
+                .responds::<wire::SessionList>(200)
+                .errors(&[Code::Forbidden, Code::NotFound]),
+            list,
+        )
+        .add(
+            Operation::delete(
+                "/v1/sessions/{session}",
+                "endSession",
+                "End one of the caller's sessions",
+            )
+            .description("Its token is refused from then on, and its open streams end.")
+            .segment::<u64>("session", "The session's number.")
+            .query(&[USER])
+            .errors(&[Code::Forbidden, Code::Conflict])
+            .no_content(),
+            delete,
+        )
+        .add(
+            Operation::read("/v1/me", "getMe", "Show who the caller is")
+                .description(
+                    "Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.",
+                )
+                .responds::<wire::Me>(200),
+            me,
+        )
+}
+
+pub(super) async fn me(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, WhoAmI).await?;
+    let Me {
+        user,
+        id,
+        session,
+        role,
+    } = read.answer;
+    let me = wire::Me {
+        user,
+        id: id.0,
+        session: session.map(|session| session.0),
+        role: views::user_role(role),
+    };
+    Ok(reply::json(StatusCode::OK, &me)?.with_position(read.position))
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let intent = call.read_intent(&params)?;
+    let read = call.read(intent, ListSessions { user: user(&params)? }).await?;
+    let now_ms = call.app.replica.status().elapsed_ms;
+    let shown = |session: Session| wire::SessionInfo {
+        session: session.session.0,
+        device: session.device,
+        created_at: time::format_ms(session.created_at_ms),
+        expires_in_ms: session.expires_ms.saturating_sub(now_ms),
+        current: session.current,
+    };
+    let list = wire::SessionList {
+        sessions: read.answer.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let intent = call.write_intent_of(&params)?;
+    let command = EndOneSession {
+        user: user(&params)?,
+        session: Revision(call.seq("session")?.0),
+    };
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn user(params: &Params) -> Result<Option<String>, Problem> {
+    let user = params.get("user").map(str::to_owned);
+    user.as_deref().map(|user| checks::name("user", user)).transpose()?;
+    Ok(user)
+}
+
+/// Exchanges a password for a session token. A wrong password, a user without a password and an unknown user all get
+/// the same response after the same time.
+pub(super) async fn create(call: Call) -> Result<Response, Problem> {
+    let wire::NewSession { user, password, device } = match call.json()? {
+        wire::SignIn::Password(session) => session,
+        wire::SignIn::Jwt(session) => return identities::sign_in(&call, session).await,
+    };
+    // Names are stored in NFC, but a keyboard may send é as two characters. Cutting the input first is safe, because
+    // NFC cannot shrink a longer input to the length of a valid name.
+    let user: String = user.chars().take(4 * NAME_BYTES_MAX).nfc().collect();
+    let sign_in = call.sign_in()?;
+    checks::name("user", &user)?;
+    checks::password(&password)?;
+    checks::optional(device.as_deref(), fields::device)?;
+    let SignIn { intent, read } = call.admit_sign_in(sign_in).await?;
+    let refused = |about, problem: &Problem| call.note_refused(None, (AuditAction::SignIn, about), problem);
+    let from = call.app.sign_ins.check(&call.parts, &user);
+    let from = from.inspect_err(|problem| refused(Vec::new(), problem))?;
+
+    let password_hash = call.read(read, GetPasswordHash { user: user.clone() }).await?.answer;
+    let verified = call
+        .app
+        .hasher
+        .verify(password, password_hash.clone(), from, intent.deadline())
+        .await?;
+    let has_password = password_hash.is_some();
+    let Some(password_hash) = password_hash.filter(|_| verified) else {
+        let problem = Problem::unauthenticated("the user or the password is wrong");
+        // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
+        refused(
+            has_password.then_some(AuditDetail::User(user)).into_iter().collect(),
+            &problem,
+        );
+        return Err(problem);
+    };
+
+    let token = token::new();
+    let command = CreateSession {
+        user,
+        // The sign-in is refused if the password has changed by the time this command is applied.
+        password_hash,
+        token: token::hash(&token),
+        device,
+        ttl_ms: call.app.accounts.session_ttl_ms,
+    };
+    let committed = call.write(intent, command).await?;
+    let SessionCreated { user, expires_at_ms } = &committed.result;
+    let session = wire::Session {
+        session: Some(committed.position.revision.0),
+        token,
+        expires_at: time::format_ms(*expires_at_ms),
+        user: user.clone(),
+    };
+    Ok(reply::json(StatusCode::CREATED, &session)?
+        .with(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))
+        .with_commit(&committed))
+}
+
+/// Ends the session that the request is made with.
+pub(super) async fn delete_current(call: Call) -> Result<Response, Problem> {
+    // Ignore the idempotency key. The token is invalid after the sign-out, so a retry could not be replayed.
+    let intent = call.write_intent()?.without_key();
+    let committed = call.write(intent, EndSession).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

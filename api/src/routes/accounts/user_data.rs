@@ -1,0 +1,94 @@
+//! Routes for private data, which are JSON values that only their owner can read.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::user_data::{Data, DataKey, check_value};
+use quorate_state_machine::{Code, GetData, ListData, PutData};
+
+use crate::http::json::{Object, bodies};
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::http::{checks, headers};
+use crate::routes::Table;
+
+pub(super) fn routes(table: Table) -> Table {
+    const ONE: &str = "/v1/me/data/{name}";
+    const KEY: &str = "The key of the value, percent-encoded.";
+    table
+        .section("Private data")
+        .add(
+            Operation::read("/v1/me/data", "listData", "List the caller's data keys").responds::<wire::DataList>(200),
+            list,
+        )
+        .add(
+            Operation::read(ONE, "getData", "Read a private value")
+                .segment::<wire::schema::Name>("name", KEY)
+                .entity::<wire::Data>(),
+            get,
+        )
+        .add(
+            Operation::put(ONE, "putData", "Store a private value")
+                .description(
+                    "Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.",
+                )
+                .segment::<wire::schema::Name>("name", KEY)
+                .json::<wire::NewData>()
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            put,
+        )
+        .add(
+            Operation::delete(ONE, "deleteData", "Delete a private value")
+                .segment::<wire::schema::Name>("name", KEY)
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            delete,
+        )
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, ListData).await?;
+    let shown = |DataKey { key, bytes, rev }| wire::DataKey { key, bytes, rev: rev.0 };
+    let list = wire::DataList {
+        keys: read.answer.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+pub(super) async fn get(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let key = call.name("name")?;
+    let read = call.read(intent, GetData { key: key.clone() }).await?;
+    let Data { value, rev } = read.answer;
+    let response = if headers::has_revision(&call.parts.headers, rev.0) {
+        reply::not_modified()
+    } else {
+        let data = Object::default().field("key", &key).encoded("value", value.as_bytes());
+        reply::object(StatusCode::OK, data.field("rev", &rev.0))
+    };
+    Ok(response.with_etag(rev.0).with_position(read.position))
+}
+
+pub(super) async fn put(call: Call) -> Result<Response, Problem> {
+    let bodies::NewData { value } = call.json()?;
+    let value = checks::user_value(value)?;
+    check_value(&value).map_err(Problem::refused)?;
+    set(call, Some(value)).await
+}
+
+pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
+    set(call, None).await
+}
+
+async fn set(call: Call, value: Option<String>) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let key = call.name("name")?;
+    let committed = call.write(intent, PutData { key, value }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

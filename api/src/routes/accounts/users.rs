@@ -1,0 +1,292 @@
+//! Routes to create, list, read, update and delete users.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use axum::response::Response;
+use bytes::Bytes;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::codec::Since;
+use quorate_state_machine::command::Patch;
+use quorate_state_machine::limits::USER_LOOKUP_MAX;
+use quorate_state_machine::query::TypedQuery;
+use quorate_state_machine::{
+    Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, UserId, UserRole, fields,
+};
+use serde_json::json;
+use serde_json::value::RawValue;
+
+use crate::http::cursor::{self, List};
+use crate::http::json::raw::LastWins;
+use crate::http::json::{Object, UserPatch, bodies, patch as field};
+use crate::http::operation::{Operation, Parameter};
+use crate::http::params::{Params, number};
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::{Call, SignIn, WriteIntent};
+use crate::http::{checks, headers};
+use crate::render::views;
+use crate::routes::{Table, page_params, with_next_link};
+
+const LIST: List = List('u');
+pub(crate) const NAME: Parameter = Parameter::repeated(
+    "name",
+    || {
+        json!({"type": "array", "maxItems": USER_LOOKUP_MAX, "items":
+               {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
+    },
+    "A user name to look up. May be repeated. Unknown users are left out, and the response has only one page.",
+);
+const ID: Parameter = Parameter::repeated(
+    "id",
+    || json!({"type": "array", "maxItems": USER_LOOKUP_MAX, "items": {"type": "integer", "minimum": 0}}),
+    "A user id to look up. Works like `name`, and can be combined with it.",
+);
+
+pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Table {
+    table
+        .section("Users")
+        .add(
+            Operation::post(all, "createUser", "Create a user")
+                .description(
+                    "For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. \
+                     A password is hashed before anything is written.",
+                )
+                .json::<wire::NewUser>()
+                .created::<wire::User>()
+                .errors(&[Code::Forbidden, Code::AlreadyExists])
+                .also_in_transactions(),
+            create,
+        )
+        .add(
+            Operation::read(all, "listUsers", "List the users, or look them up by name or id")
+                .list::<wire::UserList>()
+                .query(&[NAME, ID]),
+            list,
+        )
+        .add(
+            Operation::read(one, "getUser", "Show a user").entity::<wire::User>(),
+            get,
+        )
+        .add(
+            Operation::patch(one, "updateUser", "Change a user")
+                .description("Only admins and root may set `role`. A renamed user can still be found by the old name.")
+                .merge_patch::<UserPatch>()
+                .entity::<wire::User>()
+                .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
+            patch,
+        )
+        .add(
+            Operation::delete(one, "deleteUser", "Delete a user")
+                .description(
+                    "The user's memberships end, but their messages stay. A room's last owner cannot be deleted.",
+                )
+                .no_content()
+                .errors(&[Code::Forbidden, Code::Conflict]),
+            delete,
+        )
+}
+
+pub(super) async fn create(call: Call) -> Result<Response, Problem> {
+    let bodies::NewUser {
+        user,
+        display_name,
+        email,
+        password,
+        attributes,
+    } = call.json()?;
+    let attributes = attributes.map(checks::attributes).transpose()?;
+    let intent = call.write_intent()?;
+    checks::name("user", &user)?;
+    checks::optional(display_name.as_deref(), fields::display_name)?;
+    checks::optional(email.as_deref(), fields::email)?;
+    password.as_deref().map(checks::password).transpose()?;
+    let existing = GetUser { user: user.clone() };
+    let (intent, from) = match call.app.accounts.is_sign_up(&call.parts.headers) {
+        false => (intent, None),
+        true if password.is_none() => {
+            return Err(Problem::bad_request("password: a password is required to sign up"));
+        }
+        true => {
+            call.refuse_in_transaction("a sign-up")?;
+            let SignIn { intent: as_root, .. } = call.admit_sign_in(call.sign_in()?).await?;
+            let from = call.app.sign_ins.check(&call.parts, &user)?;
+            (as_root.with_sign_up_key(&intent, &user), Some(from))
+        }
+    };
+    call.check_new_name(&intent, "user", &user, existing).await?;
+
+    let (intent, password_hash) = hash_password(&call, intent, password, &user, from).await?;
+    let location = call.location_of(&user);
+    let command = CreateUser {
+        user,
+        display_name,
+        email,
+        password_hash,
+        attributes,
+    };
+    let committed = call.write(intent, command).await?;
+    Ok(
+        reply::object(StatusCode::CREATED, views::user(committed.result.clone()))
+            .with_etag(committed.result.rev.0)
+            .with_location(&location)
+            .with_commit(&committed),
+    )
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    if params.all("name").chain(params.all("id")).next().is_some() {
+        return find(&call, &params).await;
+    }
+    let (after, limit) = page_params(&params, LIST)?;
+    let intent = call.read_intent(&params)?;
+    let read = call.read(intent, ListUsers { after, limit }).await?;
+    let ListPage { items, next } = read.answer;
+    let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    let list = Object::default()
+        .list("users", items.into_iter().map(views::user))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+}
+
+async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
+    if params.get("limit").or(params.get("cursor")).is_some() {
+        let detail = "limit and cursor cannot be combined with name or id";
+        return Err(Problem::bad_request(detail));
+    }
+    let id = |text| {
+        number(text)
+            .map(UserId)
+            .ok_or_else(|| Problem::bad_request("id must be a numeric user id"))
+    };
+    let wanted = FindUsers {
+        names: params.all("name").map(str::to_owned).collect(),
+        ids: params.all("id").map(id).collect::<Result<_, _>>()?,
+    };
+    wanted.check().map_err(Problem::refused)?;
+    let read = call.read(call.read_intent(params)?, wanted).await?;
+    let list = Object::default().list("users", read.answer.into_iter().map(views::user));
+    Ok(reply::object(StatusCode::OK, list).with_position(read.position))
+}
+
+pub(super) async fn get(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let intent = call.read_intent(&params)?;
+    let user = call.name("user")?;
+    let read = call.read(intent, GetUser { user }).await?;
+    let rev = read.answer.rev.0;
+    let response = if headers::has_revision(&call.parts.headers, rev) {
+        reply::not_modified()
+    } else {
+        reply::object(StatusCode::OK, views::user(read.answer))
+    };
+    Ok(response.with_etag(rev).with_position(read.position))
+}
+
+pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
+    let UserPatch {
+        display_name,
+        email,
+        password,
+        attributes,
+        role,
+        user: new_name,
+        avatar,
+    } = call.json()?;
+    let attributes = match field(attributes) {
+        Patch::Set(attributes) => Patch::Set(checks::attributes(attributes)?),
+        Patch::Remove => Patch::Remove,
+        Patch::Keep => Patch::Keep,
+    };
+    let intent = call.write_intent()?;
+    let user = call.name("user")?;
+    checks::optional(
+        display_name.as_ref().and_then(|name| name.as_deref()),
+        fields::display_name,
+    )?;
+    checks::optional(email.as_ref().and_then(|email| email.as_deref()), fields::email)?;
+    checks::optional(
+        avatar.as_ref().and_then(|avatar| avatar.as_deref()),
+        fields::avatar_or_file,
+    )?;
+    if let Some(name) = &new_name {
+        checks::name("user", name)?;
+        let existing = GetUser { user: name.clone() };
+        call.check_new_name(&intent, "user", name, existing).await?;
+    }
+    let (password, removed) = (password.clone().flatten(), password == Some(None));
+    password.as_deref().map(checks::password).transpose()?;
+
+    let (intent, hash) = hash_password(&call, intent, password, &user, None).await?;
+    let password_hash = match hash {
+        Some(hash) => Patch::Set(hash),
+        None if removed => Patch::Remove,
+        None => Patch::Keep,
+    };
+    let command = UpdateUser {
+        user,
+        display_name: field(display_name),
+        email: field(email),
+        password_hash,
+        attributes,
+        role: Since(role.map(|role| role_from(role.unwrap_or_default()))),
+        name: Since(new_name),
+        avatar: Since(field(avatar)),
+    };
+    let committed = call.write(intent, command).await?;
+    Ok(reply::object(StatusCode::OK, views::user(committed.result.clone()))
+        .with_etag(committed.result.rev.0)
+        .with_commit(&committed))
+}
+
+pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let user = call.name("user")?;
+    let committed = call.write(intent, DeleteUser { user }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Hashes the password, if there is one. Also returns an intent whose idempotency fingerprint does not reveal it.
+async fn hash_password(
+    call: &Call,
+    intent: WriteIntent,
+    password: Option<String>,
+    user: &str,
+    from: Option<IpAddr>,
+) -> Result<(WriteIntent, Option<String>), Problem> {
+    let Some(password) = password else {
+        return Ok((intent, None));
+    };
+    call.refuse_in_transaction("a password")?;
+    // Hashing is expensive, so authenticate the caller first.
+    let mut intent = intent.authenticated(call).await?;
+    if intent.has_key() {
+        let stand_in = call.app.hasher.fingerprint_hash(password.clone(), user).await?;
+        intent.set_fingerprint_body(without_password(call, &stand_in)?);
+    }
+    let hash = call.app.hasher.hash(password, from).await?;
+    Ok((intent, Some(hash)))
+}
+
+/// Returns the request body without the password, followed by `stand_in`, which replaces it in the fingerprint.
+fn without_password(call: &Call, stand_in: &[u8]) -> Result<Bytes, Problem> {
+    let defect = |error: serde_json::Error| Problem::internal(error.to_string(), false);
+    // The body was already validated, so it has only the few known fields.
+    let LastWins::<BTreeMap<String, Box<RawValue>>>(mut body) = serde_json::from_slice(&call.body).map_err(defect)?;
+    body.remove("password");
+    let mut bytes = serde_json::to_vec(&body).map_err(defect)?;
+    bytes.extend_from_slice(stand_in);
+    Ok(bytes.into())
+}
+
+fn role_from(role: wire::UserRole) -> UserRole {
+    match role {
+        wire::UserRole::User => UserRole::User,
+        wire::UserRole::Service => UserRole::Service,
+        wire::UserRole::Admin => UserRole::Admin,
+    }
+}

@@ -1,0 +1,108 @@
+//! Routes for the members of a room.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::apply::Joined;
+use quorate_state_machine::{Code, ListMembers, ListPage, Member, PutMember, RemoveMember, Role};
+
+use crate::http::cursor::{self, List};
+use crate::http::json;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::time::format_ms;
+use crate::routes::{Table, page_params, with_next_link};
+
+const LIST: List = List('m');
+
+pub(super) fn routes(table: Table) -> Table {
+    const ALL: &str = "/v1/rooms/{room}/members";
+    const ONE: &str = "/v1/rooms/{room}/members/{user}";
+    table
+        .section("Members")
+        .add(
+            Operation::read(ALL, "listMembers", "List the members of a room").list::<wire::MemberList>(),
+            list,
+        )
+        .add(
+            Operation::put(ONE, "putMember", "Add a member, or change a member's role")
+                .description(
+                    "If `role` is omitted, a new member gets `member` and an existing member keeps their role.",
+                )
+                .optional_json::<wire::PutMember>()
+                .entity::<wire::Member>()
+                .created::<wire::Member>()
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
+            put,
+        )
+        .add(
+            Operation::delete(ONE, "removeMember", "Remove a member, or leave")
+                .no_content()
+                .errors(&[Code::Conflict])
+                .also_in_transactions(),
+            remove,
+        )
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, LIST)?;
+    let intent = call.read_intent(&params)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, ListMembers { room, after, limit }).await?;
+    let ListPage { items, next } = read.answer;
+    let list = wire::MemberList {
+        members: items.into_iter().map(render_member).collect(),
+        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+pub(super) async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::PutMember { role } = call.json_or_default()?;
+    let intent = call.write_intent()?;
+    let (room, user) = (call.name("room")?, call.name("user")?);
+    let command = PutMember {
+        room,
+        user,
+        role: role.map(role_from),
+    };
+    let committed = call.write(intent, command).await?;
+    let Joined { member, created } = &committed.result;
+    let member = render_member(member.clone());
+    let response = if *created {
+        reply::json(StatusCode::CREATED, &member)?.with_location(call.parts.uri.path())
+    } else {
+        reply::json(StatusCode::OK, &member)?
+    };
+    Ok(response.with_etag(member.rev).with_commit(&committed))
+}
+
+pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let (room, user) = (call.name("room")?, call.name("user")?);
+    let committed = call.write(intent, RemoveMember { room, user }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn render_member(member: Member) -> wire::Member {
+    wire::Member {
+        user: member.user,
+        role: json::role(member.role),
+        joined_at: format_ms(member.joined_at_ms),
+        joined_seq: member.joined_seq.0,
+        rev: member.rev.0,
+    }
+}
+
+fn role_from(role: wire::Role) -> Role {
+    match role {
+        wire::Role::Owner => Role::Owner,
+        wire::Role::Moderator => Role::Moderator,
+        wire::Role::Member => Role::Member,
+    }
+}

@@ -1,0 +1,41 @@
+//! Routes for rooms, messages and everything that belongs to them.
+
+mod edits;
+mod files;
+mod members;
+mod messages;
+mod moderation;
+mod notifications;
+mod people;
+mod pins;
+mod presence;
+mod reactions;
+mod receipts;
+mod rooms;
+mod search;
+mod socket;
+mod stream;
+mod threads;
+mod user_feed;
+
+use super::Table;
+
+pub(super) fn routes(mut table: Table) -> Table {
+    table = rooms::routes(table);
+    table = members::routes(table);
+    table = messages::routes(table);
+    table = edits::routes(table);
+    table = files::routes(table);
+    table = reactions::routes(table);
+    table = pins::routes(table);
+    table = threads::routes(table);
+    table = moderation::routes(table);
+    table = people::routes(table);
+    table = presence::routes(table);
+    table = receipts::routes(table);
+    table = user_feed::routes(table);
+    table = notifications::routes(table);
+    table = stream::routes(table);
+    table = socket::routes(table);
+    search::routes(table)
+}

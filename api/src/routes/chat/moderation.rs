@@ -1,0 +1,308 @@
+//! Routes for moderation: invitations, bans, bulk redactions and reports.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::bans::Ban;
+use quorate_state_machine::invitations::Invited;
+use quorate_state_machine::purges::{Redactions, Sender};
+use quorate_state_machine::reports::Report;
+use quorate_state_machine::{
+    BanUser, CloseReport, Code, Invitation, Invite, ListBans, ListInvitations, ListInvited, ListPage, ListRedactions,
+    ListReports, NewBan, RedactAllOf, ReportMessage, Revision, Seq, UserId, fields,
+};
+
+use crate::http::checks;
+use crate::http::cursor::{self, List};
+use crate::http::json::Object;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::time::{format_ms, parse_ms};
+use crate::render::{message, views};
+use crate::routes::{Table, page_params, with_next_link};
+
+const BANS: List = List('b');
+const REPORTS: List = List('p');
+
+pub(super) fn routes(table: Table) -> Table {
+    const INVITATION: &str = "/v1/rooms/{room}/invitations/{user}";
+    const BAN: &str = "/v1/rooms/{room}/bans/{user}";
+    const REDACTIONS: &str = "/v1/rooms/{room}/redactions";
+    table
+        .section("Moderation")
+        .add(
+            Operation::put(INVITATION, "invite", "Invite a user to a room")
+                .description(
+                    "For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.",
+                )
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            invite,
+        )
+        .add(
+            Operation::delete(INVITATION, "uninvite", "Withdraw or decline an invitation")
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            uninvite,
+        )
+        .add(
+            Operation::read(
+                "/v1/rooms/{room}/invitations",
+                "listInvited",
+                "List who is invited to a room",
+            )
+            .responds::<wire::InvitedList>(200),
+            invited,
+        )
+        .add(
+            Operation::read("/v1/me/invitations", "listInvitations", "List the caller's invitations")
+                .responds::<wire::InvitationList>(200),
+            invitations,
+        )
+        .add(
+            Operation::put(BAN, "ban", "Ban a user from a room")
+                .description(
+                    "Owners and moderators may ban non-members and ordinary members. A banned user can neither read \
+                     nor write in the room, even if it is public.",
+                )
+                .optional_json::<wire::NewBan>()
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            ban,
+        )
+        .add(
+            Operation::delete(BAN, "unban", "Lift a ban")
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            unban,
+        )
+        .add(
+            Operation::read("/v1/rooms/{room}/bans", "listBans", "List who is banned from a room")
+                .list::<wire::BanList>(),
+            bans,
+        )
+        .add(
+            Operation::post(REDACTIONS, "redactAllOf", "Redact all messages of one sender in a room")
+                .description("Runs in the background and survives a failover. `listRedactions` shows the progress.")
+                .json::<wire::NewRedactions>()
+                .accepted()
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
+            redact_all,
+        )
+        .add(
+            Operation::read(REDACTIONS, "listRedactions", "Show the progress of bulk redactions")
+                .responds::<wire::RedactionsList>(200),
+            redactions,
+        )
+        .add(
+            Operation::post(
+                "/v1/rooms/{room}/messages/{seq}/reports",
+                "reportMessage",
+                "Report a message to the admins",
+            )
+            .json::<wire::NewReport>()
+            .accepted()
+            .errors(&[Code::Conflict])
+            .also_in_transactions(),
+            report,
+        )
+        .add(
+            Operation::read("/v1/reports", "listReports", "List the open reports")
+                .description("Oldest first. For admins.")
+                .list::<wire::ReportList>()
+                .errors(&[Code::Forbidden]),
+            reports,
+        )
+        .add(
+            Operation::delete("/v1/reports/{report}", "closeReport", "Close a report")
+                .segment::<wire::schema::Rev>("report", "The number of the report.")
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            close_report,
+        )
+}
+
+pub(super) async fn invite(call: Call) -> Result<Response, Problem> {
+    set_invited(call, true).await
+}
+
+pub(super) async fn uninvite(call: Call) -> Result<Response, Problem> {
+    set_invited(call, false).await
+}
+
+async fn set_invited(call: Call, invited: bool) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let (room, user) = (call.name("room")?, call.name("user")?);
+    let committed = call.write(intent, Invite { room, user, invited }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+pub(super) async fn invited(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, ListInvited { room }).await?;
+    let shown = |Invited { user, by, at_ms }| wire::Invited {
+        user,
+        by,
+        at: format_ms(at_ms),
+    };
+    let list = wire::InvitedList {
+        invited: read.answer.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+pub(super) async fn invitations(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, ListInvitations).await?;
+    let list = wire::InvitationList {
+        invitations: read.answer.into_iter().map(render_invitation).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+pub(super) fn render_invitation(invitation: Invitation) -> wire::Invitation {
+    wire::Invitation {
+        room: invitation.room,
+        kind: views::kind(invitation.kind),
+        title: invitation.title,
+        by: invitation.by,
+        at: format_ms(invitation.at_ms),
+    }
+}
+
+pub(super) async fn ban(call: Call) -> Result<Response, Problem> {
+    let body: wire::NewBan = call.json_or_default()?;
+    checks::optional(body.reason.as_deref(), fields::reason)?;
+    let until_ms = match body.until.as_deref() {
+        None => None,
+        Some(text) => {
+            let ms = parse_ms(text).and_then(|ms| u64::try_from(ms).ok());
+            Some(ms.ok_or_else(|| Problem::bad_request("until must be an RFC 3339 time"))?)
+        }
+    };
+    let reason = body.reason;
+    set_ban(call, Some(NewBan { until_ms, reason })).await
+}
+
+pub(super) async fn unban(call: Call) -> Result<Response, Problem> {
+    set_ban(call, None).await
+}
+
+async fn set_ban(call: Call, ban: Option<NewBan>) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let (room, user) = (call.name("room")?, call.name("user")?);
+    let committed = call.write(intent, BanUser { room, user, ban }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+pub(super) async fn bans(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, BANS)?;
+    let after = after.map(|id| cursor::number(&id).map(UserId)).transpose()?;
+    let intent = call.read_intent(&params)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, ListBans { room, after, limit }).await?;
+    let ListPage { items, next } = read.answer;
+    let shown = |ban: Ban| wire::Ban {
+        user: ban.user,
+        by: ban.by,
+        reason: ban.reason,
+        at: format_ms(ban.at_ms),
+        until: ban.until_ms.map(format_ms),
+    };
+    let list = wire::BanList {
+        bans: items.into_iter().map(shown).collect(),
+        next_cursor: next.map(|UserId(last)| cursor::encode(BANS, &last.to_string())),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+pub(super) async fn redact_all(call: Call) -> Result<Response, Problem> {
+    let body: wire::NewRedactions = call.json()?;
+    let sender = match (body.sender, body.sender_id) {
+        (Some(name), None) => {
+            checks::name("sender", &name)?;
+            Sender::Name(name)
+        }
+        (None, Some(id)) => Sender::Id(UserId(id)),
+        _ => return Err(Problem::bad_request("give exactly one of sender and sender_id")),
+    };
+    let intent = call.write_intent()?;
+    let command = RedactAllOf {
+        room: call.name("room")?,
+        sender,
+        after: body.after.map(Seq),
+        before: body.before.map(Seq),
+    };
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
+}
+
+pub(super) async fn redactions(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, ListRedactions { room }).await?;
+    let shown = |one: Redactions| wire::Redactions {
+        sender: one.sender,
+        sender_id: one.sender_id.0,
+        by: one.by,
+        at: format_ms(one.at_ms),
+        redacted: one.redacted,
+        done: one.is_done,
+    };
+    let list = wire::RedactionsList {
+        redactions: read.answer.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+pub(super) async fn report(call: Call) -> Result<Response, Problem> {
+    let wire::NewReport { reason } = call.json()?;
+    fields::reason(&reason).map_err(Problem::refused)?;
+    let intent = call.write_intent()?;
+    let (room, seq) = (call.name("room")?, call.seq("seq")?);
+    let committed = call.write(intent, ReportMessage { room, seq, reason }).await?;
+    Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
+}
+
+pub(super) async fn reports(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, REPORTS)?;
+    let after = after.map(|rev| cursor::number(&rev).map(Revision)).transpose()?;
+    let intent = call.read_intent(&params)?;
+    let read = call.read(intent, ListReports { after, limit }).await?;
+    let ListPage { items, next } = read.answer;
+    let shown = |report: Report| {
+        Object::default()
+            .field("report", &report.report.0)
+            .field("room", &report.room)
+            .field("seq", &report.seq.0)
+            .field("by", &report.by)
+            .field("reason", &report.reason)
+            .field("at", &format_ms(report.at_ms))
+            .object("message", report.message.map(message::message))
+    };
+    let next_cursor = next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string()));
+    let list = Object::default()
+        .list("reports", items.into_iter().map(shown))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+}
+
+pub(super) async fn close_report(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let report = Revision(call.seq("report")?.0);
+    let committed = call.write(intent, CloseReport { report }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

@@ -1,0 +1,168 @@
+//! Routes for push devices and notification settings.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire::{self, DeviceKind, NotificationLevel};
+use quorate_state_machine::push::{
+    Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, Target,
+    URL_BYTES_MAX,
+};
+use quorate_state_machine::{Code, GetPosition};
+
+use crate::http::headers;
+use crate::http::json::bodies;
+use crate::http::json::raw::LastWins;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::push::{PushError, quiet, web_push};
+use crate::render::time;
+use crate::replica::ReplicaError;
+use crate::routes::Table;
+
+pub(super) fn routes(table: Table) -> Table {
+    const PUSH: &str = "/v1/me/devices/{device}/push";
+    const DEVICE: &str = "The caller's name for the device, percent-encoded.";
+    const SETTINGS: &str = "/v1/me/notifications";
+    table
+        .section("Notifications")
+        .add(
+            Operation::read(
+                "/v1/push/key",
+                "getPushKey",
+                "Read the public key for Web Push subscriptions",
+            )
+            .errors(&[Code::Conflict])
+            .responds::<wire::PushKey>(200),
+            key,
+        )
+        .add(
+            Operation::read("/v1/me/devices", "listDevices", "List the caller's push devices")
+                .responds::<wire::DeviceList>(200),
+            list,
+        )
+        .add(
+            Operation::put(PUSH, "putDevice", "Register a device for notifications")
+                .description(
+                    "Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session \
+                     that registered it ends.",
+                )
+                .segment::<wire::schema::Name>("device", DEVICE)
+                .json::<wire::PushTarget>()
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            put,
+        )
+        .add(
+            Operation::delete(PUSH, "deleteDevice", "Stop notifications to a device")
+                .segment::<wire::schema::Name>("device", DEVICE)
+                .errors(&[Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            |call| set(call, None),
+        )
+        .add(
+            Operation::read(SETTINGS, "getNotifications", "Read the caller's notification settings")
+                .entity::<wire::NotificationSettings>(),
+            settings,
+        )
+        .add(
+            Operation::put(SETTINGS, "putNotifications", "Set the caller's notification settings")
+                .json::<wire::NotificationSettings>()
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            put_settings,
+        )
+}
+
+async fn key(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let deadline = call.deadline()?;
+    // This read only authenticates the caller. The node reads the stored key itself, because callers may not.
+    let read = call.read(intent, GetPosition).await?;
+    let public_key = match tokio::time::timeout_at(deadline.into(), web_push::vapid(&call.app)).await {
+        Ok(Ok(vapid)) => vapid.public_key.clone(),
+        Ok(Err(PushError::Refused(rejection))) => return Err(Problem::refused(rejection)),
+        Ok(Err(error @ PushError::Key)) => return Err(Problem::internal(error.to_string(), false)),
+        Ok(Err(PushError::Replica(_))) | Err(_) => {
+            let error = ReplicaError::NotReady("the key for web push is not stored yet".to_owned());
+            return Err(Problem::from_replica(error, true, call.path_and_query()));
+        }
+    };
+    Ok(reply::json(StatusCode::OK, &wire::PushKey { public_key })?.with_position(read.position))
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, ListDevices).await?;
+    let shown = |device: Device| wire::PushDevice {
+        device: device.device,
+        kind: device.target.keys.map_or(DeviceKind::WebHook, |_| DeviceKind::WebPush),
+        url: device.target.url,
+        session: device.session.map(|session| session.0),
+        created_at: time::format_ms(device.created_at_ms),
+        rev: device.rev.0,
+    };
+    let devices = read.answer.into_iter().map(shown).collect();
+    Ok(reply::json(StatusCode::OK, &wire::DeviceList { devices })?.with_position(read.position))
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let body: bodies::PushTarget = call.json()?;
+    let (field, url, keys) = match (body.url, body.web_push) {
+        (Some(url), None) => ("url", url, None),
+        (None, Some(LastWins(push))) => ("endpoint", push.endpoint, Some(web_push::parse_keys(&push.keys.0)?)),
+        _ => return Err(Problem::bad_request("give either url or web_push")),
+    };
+    let bad = |why: String| Problem::bad_request(format!("{field}: {why}"));
+    // The URL parser would silently drop some of these characters.
+    if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {
+        return Err(bad(format!(
+            "a URL must have at most {URL_BYTES_MAX} bytes and no white space"
+        )));
+    }
+    call.app.outgoing.check(&url).map_err(bad)?;
+    set(call, Some(Target { url, keys })).await
+}
+
+async fn set(call: Call, target: Option<Target>) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let device = call.name("device")?;
+    let committed = call.write(intent, PutDevice { device, target }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn settings(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, GetNotifications).await?;
+    let (wishes, rev) = read.answer;
+    let mut settings = wire::NotificationSettings::default();
+    settings.quiet_hours = wishes.quiet_hours.map(quiet::render);
+    settings.level = match wishes.level {
+        NotifyLevel::All => NotificationLevel::All,
+        NotifyLevel::Mentions => NotificationLevel::Mentions,
+        NotifyLevel::Nothing => NotificationLevel::Nothing,
+    };
+    let response = match headers::has_revision(&call.parts.headers, rev.0) {
+        true => reply::not_modified(),
+        false => reply::json(StatusCode::OK, &settings)?,
+    };
+    Ok(response.with_etag(rev.0).with_position(read.position))
+}
+
+async fn put_settings(call: Call) -> Result<Response, Problem> {
+    let settings: bodies::NotificationSettings = call.json()?;
+    let wishes = PushSettings {
+        level: match settings.level {
+            NotificationLevel::All => NotifyLevel::All,
+            NotificationLevel::Mentions => NotifyLevel::Mentions,
+            NotificationLevel::Nothing => NotifyLevel::Nothing,
+        },
+        quiet_hours: settings.quiet_hours.map(|hours| quiet::parse(hours.0)).transpose()?,
+    };
+    let committed = call.write(call.write_intent()?, PutNotifications { wishes }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

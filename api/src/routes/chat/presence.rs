@@ -1,0 +1,109 @@
+//! Routes for typing indicators and presence.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::members::{CheckTyping, Typist};
+use quorate_state_machine::{Code, FindUsers, User, UserId, WhoAmI, fields};
+use serde_json::json;
+
+use crate::http::checks;
+use crate::http::operation::{Operation, Parameter};
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::routes::Table;
+use crate::routes::accounts::users::NAME;
+use crate::sync::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
+
+pub(super) const PRESENCE: Parameter = Parameter::repeated(
+    "presence",
+    || {
+        json!({"type": "array", "maxItems": WATCHED_MAX, "items":
+               {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
+    },
+    "Also deliver the `presence` events of these users (at most 500).",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Presence")
+        .add(
+            Operation::ephemeral(
+                "/v1/rooms/{room}/typing",
+                "putTyping",
+                "Tell the room that the caller is typing",
+            )
+            .description("Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.")
+            .json::<wire::Typing>()
+            .no_content(),
+            typing,
+        )
+        .add(
+            Operation::ephemeral("/v1/presence", "putPresence", "Set the caller's presence")
+                .description(
+                    "A user with an open feed is online automatically. The state set here expires after the user's \
+                     last feed closes.",
+                )
+                .json::<wire::NewPresence>()
+                .errors(&[Code::Forbidden])
+                .no_content(),
+            put,
+        )
+        .add(
+            Operation::read("/v1/presence", "getPresence", "Show the presence of users")
+                .query(&[NAME])
+                .responds::<wire::PresenceList>(200),
+            get,
+        )
+}
+
+pub(super) async fn typing(call: Call) -> Result<Response, Problem> {
+    let wire::Typing { typing } = call.json()?;
+    let intent = call.ephemeral_intent()?;
+    let room = call.name("room")?;
+    let read = call.read(intent, CheckTyping { room: room.clone() }).await?;
+    let Typist {
+        room: id,
+        user,
+        members,
+    } = read.answer;
+    if members <= TYPING_MEMBERS_MAX {
+        call.app.announce_typing((id, room), user, typing);
+    }
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_position(read.position))
+}
+
+pub(super) async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::NewPresence { state, status, .. } = call.json()?;
+    checks::optional(status.as_deref(), fields::display_name)?;
+    let read = call.read(call.ephemeral_intent()?, WhoAmI).await?;
+    if read.answer.id == UserId::ROOT {
+        return Err(Problem::refused(quorate_state_machine::Rejection::new(
+            Code::Forbidden,
+            "root has no presence: use a user's token or X-Quorate-User",
+        )));
+    }
+    call.app.announce_presence(read.answer.id, Some((state, status)));
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_position(read.position))
+}
+
+pub(super) async fn get(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let names: Vec<String> = params.all(NAME.name).map(str::to_owned).collect();
+    let intent = call.read_intent(&params)?;
+    let (ids, names) = (Vec::new(), names);
+    let read = call.read(intent, FindUsers { names, ids }).await?;
+    let shown = |user: User| {
+        let (state, status) = call.app.presence.get(user.id);
+        wire::Presence {
+            user: user.user,
+            state,
+            status,
+        }
+    };
+    let list = wire::PresenceList {
+        presence: read.answer.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}

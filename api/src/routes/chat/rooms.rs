@@ -1,0 +1,217 @@
+//! Routes to create, list, read, update and delete rooms.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::codec::Since;
+use quorate_state_machine::command::Patch;
+use quorate_state_machine::{
+    Code, CreateRoom, DeleteRoom, FindRooms, GetRoom, Join, ListPage, ListRooms, RoomKind, UpdateRoom, fields,
+    retention,
+};
+use serde_json::json;
+
+use crate::http::cursor::{self, List};
+use crate::http::json::{Object, RetentionPatch, RoomPatch, bodies, patch as field};
+use crate::http::operation::{Operation, Parameter};
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::http::{checks, headers};
+use crate::render::views;
+use crate::routes::{Table, page_params, with_next_link};
+
+const LIST: List = List('r');
+const ALL_ROOMS: Parameter = Parameter::optional(
+    "all",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "If `true`, list all rooms, not only the caller's. For admins.",
+);
+
+const PUBLIC: Parameter = Parameter::optional(
+    "public",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "If `true`, list the rooms that anybody may join.",
+);
+const SEARCH_TEXT: Parameter = Parameter::optional(
+    "q",
+    || json!({"type": "string", "maxLength": 256}),
+    "With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`.",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    const ALL: &str = "/v1/rooms";
+    const ONE: &str = "/v1/rooms/{room}";
+    table
+        .section("Rooms")
+        .add(
+            Operation::post(ALL, "createRoom", "Create a room")
+                .description("The creator becomes the owner, except for root, which is never a member of a room.")
+                .json::<wire::NewRoom>()
+                .created::<wire::Room>()
+                .errors(&[Code::AlreadyExists, Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
+            create,
+        )
+        .add(
+            Operation::read(ALL, "listRooms", "List the caller's rooms")
+                .description("Root gets all rooms.")
+                .list::<wire::RoomList>()
+                .query(&[ALL_ROOMS, PUBLIC, SEARCH_TEXT])
+                .errors(&[Code::Forbidden]),
+            list,
+        )
+        .add(
+            Operation::read(ONE, "getRoom", "Show a room").entity::<wire::Room>(),
+            get,
+        )
+        .add(
+            Operation::patch(ONE, "updateRoom", "Change a room")
+                .merge_patch::<RoomPatch>()
+                .entity::<wire::Room>()
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
+            patch,
+        )
+        .add(
+            Operation::delete(ONE, "deleteRoom", "Delete a room with its messages").no_content(),
+            delete,
+        )
+}
+
+pub(super) async fn create(call: Call) -> Result<Response, Problem> {
+    let bodies::NewRoom {
+        room,
+        kind,
+        title,
+        members,
+        attributes,
+    } = call.json()?;
+    checks::new_room_members(&members.0)?;
+    let attributes = attributes.map(checks::attributes).transpose()?;
+    let intent = call.write_intent()?;
+    checks::name("room", &room)?;
+    checks::optional(title.as_deref(), fields::title)?;
+    let existing = GetRoom { room: room.clone() };
+    call.check_new_name(&intent, "room", &room, existing).await?;
+
+    let location = call.location_of(&room);
+    let command = CreateRoom {
+        room,
+        kind: room_kind(kind),
+        title,
+        members: members.0,
+        attributes,
+    };
+    let committed = call.write(intent, command).await?;
+    Ok(
+        reply::object(StatusCode::CREATED, views::room(committed.result.clone()))
+            .with_etag(committed.result.rev.0)
+            .with_location(&location)
+            .with_commit(&committed),
+    )
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, LIST)?;
+    let intent = call.read_intent(&params)?;
+    let (all, is_public) = (params.flag(ALL_ROOMS.name)?, params.flag(PUBLIC.name)?);
+    let wanted = params.get(SEARCH_TEXT.name).unwrap_or_default().to_owned();
+    if !is_public && !wanted.is_empty() || is_public && all {
+        return Err(Problem::bad_request(
+            "q requires public=true, and all=true cannot be combined with either of them",
+        ));
+    }
+    let read = match is_public {
+        true => call.read(intent, FindRooms { wanted, after, limit }).await?,
+        false => call.read(intent, ListRooms { all, after, limit }).await?,
+    };
+    let ListPage { items, next } = read.answer;
+    let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    let list = Object::default()
+        .list("rooms", items.into_iter().map(views::room))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+}
+
+pub(super) async fn get(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let intent = call.read_intent(&params)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, GetRoom { room }).await?;
+    let rev = read.answer.rev.0;
+    let response = if headers::has_revision(&call.parts.headers, rev) {
+        reply::not_modified()
+    } else {
+        reply::object(StatusCode::OK, views::room(read.answer))
+    };
+    Ok(response.with_etag(rev).with_position(read.position))
+}
+
+pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
+    let RoomPatch {
+        title,
+        attributes,
+        join,
+        retention,
+    } = call.json()?;
+    let retention = field(retention.map(|retention| retention.map(retention_patch)));
+    if let Patch::Set(retention) = &retention {
+        retention::check(retention).map_err(Problem::refused)?;
+    }
+    let attributes = match field(attributes) {
+        Patch::Set(attributes) => Patch::Set(checks::attributes(attributes)?),
+        Patch::Remove => Patch::Remove,
+        Patch::Keep => Patch::Keep,
+    };
+    let intent = call.write_intent()?;
+    let room = call.name("room")?;
+    checks::optional(title.as_ref().and_then(|title| title.as_deref()), fields::title)?;
+
+    let committed = call
+        .write(
+            intent,
+            UpdateRoom {
+                room,
+                title: field(title),
+                attributes,
+                join: Since(field(join.map(|join| join.map(join_policy)))),
+                retention: Since(retention),
+            },
+        )
+        .await?;
+    Ok(reply::object(StatusCode::OK, views::room(committed.result.clone()))
+        .with_etag(committed.result.rev.0)
+        .with_commit(&committed))
+}
+
+pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let room = call.name("room")?;
+    let committed = call.write(intent, DeleteRoom { room }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn join_policy(join: wire::Join) -> Join {
+    match join {
+        wire::Join::Open => Join::Open,
+        wire::Join::Invite => Join::Invite,
+    }
+}
+
+fn retention_patch(RetentionPatch { age_ms, messages }: RetentionPatch) -> retention::RetentionPatch {
+    retention::RetentionPatch {
+        age_ms: field(age_ms),
+        messages: field(messages),
+    }
+}
+
+fn room_kind(kind: wire::RoomKind) -> RoomKind {
+    match kind {
+        wire::RoomKind::Public => RoomKind::Public,
+        wire::RoomKind::Group => RoomKind::Group,
+        wire::RoomKind::Direct => RoomKind::Direct,
+    }
+}

@@ -1,0 +1,175 @@
+//! The search route. The state determines where the caller may search, the search index suggests messages, and each
+//! suggestion is then checked against the state.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_search::{ExcerptPart, Order, Rank, Request, SearchQuery, Suggestions};
+use quorate_state_machine::search::{GetHits, GetScope, Hit, Hits};
+use quorate_state_machine::{Code, RoomId, Seq};
+use serde_json::{Value, json};
+
+use crate::http::checks;
+use crate::http::cursor::{self, List};
+use crate::http::json::Object;
+use crate::http::operation::{Operation, Parameter};
+use crate::http::params::Params;
+use crate::http::problem::{Kind, Problem};
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::message;
+use crate::render::time::parse_ms;
+use crate::replica::Level;
+use crate::routes::{Table, page_params, with_next_link};
+
+const LIST: List = List('s');
+const QUERY_CHARS_MAX: usize = 256;
+/// The number of extra suggestions to request beyond the page size, because some messages may have been changed or
+/// removed since they were indexed.
+const EXTRA_SUGGESTIONS: usize = 100;
+
+const PARAMETERS: [Parameter; 6] = [
+    Parameter::required(
+        "q",
+        || json!({"type": "string", "minLength": 1, "maxLength": QUERY_CHARS_MAX, "examples": ["tea"]}),
+        "Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes.",
+    ),
+    Parameter::optional(
+        "room",
+        name,
+        "Search only this room. It can be any room that the caller may read.",
+    ),
+    Parameter::optional("sender", name, "Only messages sent by this user."),
+    Parameter::optional("before", time, "Only messages sent before this time."),
+    Parameter::optional("after", time, "Only messages sent at this time or later."),
+    Parameter::optional(
+        "order",
+        || json!({"type": "string", "enum": ["best", "newest"], "default": "best"}),
+        "The order of the results. `best` prefers short messages and messages that contain the words often.",
+    ),
+];
+
+fn name() -> Value {
+    json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"})
+}
+
+fn time() -> Value {
+    json!({"type": "string", "format": "quorate-time", "examples": ["2026-01-31T12:00:00Z"]})
+}
+
+pub(super) fn routes(table: Table) -> Table {
+    table.section("Search").add(
+        Operation::read("/v1/search", "search", "Search messages")
+            .description(
+                "Searches the caller's rooms, or all rooms for root. Returns 409 on a node with `--search off`.",
+            )
+            .query(&PARAMETERS)
+            .errors(&[Code::NotFound, Code::NotAMember, Code::Banned, Code::Conflict])
+            .list::<wire::SearchPage>(),
+        search,
+    )
+}
+
+async fn search(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (wanted, order) = (query_of(&params)?, order_of(&params)?);
+    let (below, limit) = page_params(&params, LIST)?;
+    let (below, limit) = (below.map(|text| rank_of(&text, order)).transpose()?, limit as usize);
+    let sent_at_ms = time_of(&params, "after")?.unwrap_or(0)..time_of(&params, "before")?.unwrap_or(u64::MAX);
+    let (room, sender) = (name_of(&params, "room")?, name_of(&params, "sender")?);
+    let mut intent = call.read_intent(&params)?;
+
+    let scope = call.read(intent.clone(), GetScope { room, sender }).await?;
+    let off = || Problem::new(Code::Conflict.into(), "this node was started with --search off");
+    let index = call.app.replica.search().ok_or_else(off)?;
+    let request = Request {
+        wanted: wanted.clone(),
+        scope: scope.answer,
+        sent_at_ms,
+        order,
+        below,
+        limit: limit + EXTRA_SUGGESTIONS,
+    };
+    let suggested = index.suggest(request, scope.position, intent.options.deadline).await;
+    let Suggestions { ranks, complete } = suggested.map_err(|busy| Problem::new(Kind::Overloaded, busy.to_string()))?;
+
+    // A local read is enough, because the first read already waited for a state that is new enough.
+    intent.options.level = Level::Local;
+    let question = GetHits {
+        suggested: ranks.iter().map(|rank| rank.id).collect(),
+        limit,
+        find: move |text: &str| wanted.excerpt(text),
+    };
+    let read = call.read(intent.clone(), question).await?;
+    let Hits { hits, more } = read.answer;
+    for hit in hits.iter().filter(|hit| hit.as_admin) {
+        call.audit_read_of(intent.caller()?, Some(hit.message.room.clone()));
+    }
+
+    // Build the cursor only from a returned message. The rank of any other suggestion could reveal what a redacted
+    // message contained.
+    let more = more || ranks.len() == limit + EXTRA_SUGGESTIONS;
+    let next_cursor = hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place]));
+    let complete = complete && !(more && hits.is_empty());
+    let page = Object::default()
+        .list("results", hits.into_iter().map(render))
+        .field("complete", &complete)
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, page).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+}
+
+fn query_of(params: &Params) -> Result<SearchQuery, Problem> {
+    let query = params
+        .get("q")
+        .filter(|query| (1..=QUERY_CHARS_MAX).contains(&query.chars().count()));
+    let bad = || Problem::bad_request(format!("q must have 1 to {QUERY_CHARS_MAX} characters"));
+    query.map(SearchQuery::parse).ok_or_else(bad)
+}
+
+fn order_of(params: &Params) -> Result<Order, Problem> {
+    match params.get("order") {
+        None | Some("best") => Ok(Order::Best),
+        Some("newest") => Ok(Order::Newest),
+        Some(_) => Err(Problem::bad_request("order must be best or newest")),
+    }
+}
+
+fn name_of(params: &Params, what: &str) -> Result<Option<String>, Problem> {
+    let checked = |name: &str| checks::name(what, name).map(|()| name.to_owned());
+    params.get(what).map(checked).transpose()
+}
+
+fn time_of(params: &Params, what: &str) -> Result<Option<u64>, Problem> {
+    let bad = || Problem::bad_request(format!("{what} must be an RFC 3339 time"));
+    let ms = params
+        .get(what)
+        .map(|text| parse_ms(text).ok_or_else(bad))
+        .transpose()?;
+    // Nothing was sent before 1970.
+    Ok(ms.map(|ms| u64::try_from(ms).unwrap_or(0)))
+}
+
+fn cursor_of(Rank { score, sent_at_ms, id }: Rank) -> String {
+    cursor::encode(LIST, &format!("{score}.{sent_at_ms}.{}.{}", id.0, id.1))
+}
+
+fn rank_of(cursor: &str, order: Order) -> Result<Rank, Problem> {
+    let numbers: Vec<u64> = cursor.split('.').map(cursor::number).collect::<Result<_, _>>()?;
+    match numbers[..] {
+        [score, sent_at_ms, room, seq] if (score == 0) == (order == Order::Newest) => {
+            let id = (RoomId(room), Seq(seq));
+            Ok(Rank { score, sent_at_ms, id })
+        }
+        _ => Err(Problem::bad_request("the cursor is not valid for this list")),
+    }
+}
+
+/// Renders a hit as the JSON of a [`wire::SearchResult`].
+fn render(hit: Hit<Vec<ExcerptPart>>) -> Object {
+    let part = |ExcerptPart { text, is_match }| wire::ExcerptPart { text, is_match };
+    Object::default()
+        .field("room", &hit.message.room)
+        .object("message", message::message(hit.message))
+        .field("excerpt", &hit.found.into_iter().map(part).collect::<Vec<_>>())
+}

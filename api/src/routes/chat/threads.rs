@@ -1,0 +1,113 @@
+//! Routes to list threads, read them, and mark them as read.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::threads::{ThreadPage, on_page};
+use quorate_state_machine::{Code, Fatal, GetThread, ListPage, ListThreads, ReadThread, Seq, StoredPage, Thread};
+
+use crate::http::cursor::{self, List};
+use crate::http::json::Object;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::message;
+use crate::routes::{Table, page_params, with_next_link};
+
+const LIST: List = List('t');
+const REPLIES: List = List('n');
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Threads")
+        .add(
+            Operation::read("/v1/rooms/{room}/threads", "listThreads", "List the threads of a room")
+                .description("Sorted by the latest reply, newest first.")
+                .list::<wire::ThreadList>(),
+            list,
+        )
+        .add(
+            Operation::read("/v1/rooms/{room}/threads/{seq}", "getThread", "Read a thread")
+                .description("Returns the message with this seq and its replies, oldest first.")
+                .list::<wire::ThreadPage>(),
+            get,
+        )
+        .add(
+            Operation::put(
+                "/v1/rooms/{room}/threads/{seq}/read",
+                "readThread",
+                "Set how far the caller has read a thread",
+            )
+            .description("The read marker never moves backwards.")
+            .json::<wire::ThreadRead>()
+            .errors(&[Code::Invalid])
+            .no_content(),
+            read,
+        )
+}
+
+pub(super) async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, LIST)?;
+    let after = after.map(|seq| cursor::number(&seq).map(Seq)).transpose()?;
+    let intent = call.read_intent(&params)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, ListThreads { room, after, limit }).await?;
+    let ListPage { items, next } = read.answer;
+    let next_cursor = next.map(|Seq(last)| cursor::encode(LIST, &last.to_string()));
+    let list = Object::default()
+        .list("threads", items.into_iter().map(render))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+}
+
+pub(super) async fn get(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, REPLIES)?;
+    let after = after.map(|seq| cursor::number(&seq).map(Seq)).transpose()?;
+    let intent = call.read_intent(&params)?;
+    let (room, thread) = (call.name("room")?, call.seq("seq")?);
+    let asked = GetThread {
+        room,
+        thread,
+        after,
+        limit,
+    };
+    let read = call.read(intent, asked).await?;
+    let ThreadPage { thread, answers } = read.answer;
+    let next_cursor = answers.next.map(|Seq(last)| cursor::encode(REPLIES, &last.to_string()));
+    let page = render(thread)
+        .list("messages", answers.items.into_iter().map(message::message))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, page).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+}
+
+pub(super) async fn read(call: Call) -> Result<Response, Problem> {
+    let wire::ThreadRead { seq } = call.json()?;
+    let intent = call.write_intent()?;
+    let (room, thread) = (call.name("room")?, call.seq("seq")?);
+    let seq = Seq(seq);
+    let committed = call.write(intent, ReadThread { room, thread, seq }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Renders a thread as the JSON of a [`wire::Thread`].
+fn render(thread: Thread) -> Object {
+    Object::default()
+        .object("message", message::message(thread.message))
+        .field("replies", &thread.replies)
+        .field("last_seq", &thread.last_seq.0)
+        .field("read", &thread.read.0)
+        .field("unread", &thread.unread)
+}
+
+/// Appends the `replies` and `last_reply` fields to a message's JSON, for pages requested `with=replies`.
+pub(super) fn append_fields(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
+    if let Some((replies, Seq(last))) = on_page(page, seq)? {
+        out.extend_from_slice(format!(",\"replies\":{replies},\"last_reply\":{last}").as_bytes());
+    }
+    Ok(())
+}

@@ -1,0 +1,114 @@
+//! Routes for downloading a backup. A node holds a copy of its whole state for a while and serves it in pieces.
+
+use axum::body::Body;
+use axum::response::Response;
+use http::StatusCode;
+use http::header::{self, HeaderValue};
+use quorate_client::wire;
+use quorate_state_machine::audit::AuditAction;
+use sha2::{Digest, Sha256};
+
+use crate::http::header_names::{X_LEVEL, X_SHA256};
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::time::format_ms;
+use crate::replica::{Backup, Level};
+use crate::routes::Table;
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Cluster")
+        .add(
+            Operation::read("/v1/backup", "beginBackup", "Start a backup")
+                .description(
+                    "The responding node holds a copy of its current state and serves it in pieces. It releases the \
+                     copy after ten minutes without a request for a piece, after one day, when its disk fills up, or \
+                     when it restarts. In that case, start again. A node holds at most two backups at a time.",
+                )
+                .without_min_position()
+                .admin()
+                .responds::<wire::Backup>(200),
+            begin,
+        )
+        .add(
+            Operation::read(
+                "/v1/backup/{backup}/{piece}",
+                "getBackupPiece",
+                "Download a piece of a backup",
+            )
+            .description("Ask the node that started the backup. Pieces can be requested repeatedly and in any order.")
+            .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
+            .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")
+            .without_min_position()
+            .admin()
+            .bytes(),
+            piece,
+        )
+}
+
+async fn begin(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let read = call.read_intent(&params)?;
+    let level = read.options.level;
+    let intent = call.admin_intent(&params)?;
+    let caller = read.caller()?;
+    if let Err(problem) = call.check_root(&intent).await {
+        call.note_refused(Some(caller), (AuditAction::TakeBackup, Vec::new()), &problem);
+        return Err(problem);
+    }
+    let deadline = intent.deadline;
+    let backup = call
+        .administer(deadline, call.app.replica.begin_backup(level, deadline))
+        .await?;
+    call.note_done(caller, (AuditAction::TakeBackup, Vec::new()));
+    let level = match level {
+        Level::Linearizable => "linearizable",
+        Level::Local | Level::Present => "local",
+    };
+    let response = reply::json(StatusCode::OK, &render(backup))?;
+    Ok(response.with(X_LEVEL, HeaderValue::from_static(level)))
+}
+
+async fn piece(call: Call) -> Result<Response, Problem> {
+    // `level` is accepted as on every read, but has no effect on a piece.
+    let params = call.params()?;
+    call.read_intent(&params)?;
+    let intent = call.admin_intent(&params)?;
+    let (backup, piece) = (call.name("backup")?, call.seq("piece")?);
+    call.check_root(&intent).await?;
+    let asked = call.app.replica.read_backup(&backup, piece.0);
+    let bytes = call.administer(intent.deadline, asked).await?;
+    let digest = Sha256::digest(&bytes);
+    let digest: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest = HeaderValue::try_from(digest).expect("digits are ASCII");
+    let response = Response::new(Body::from(bytes))
+        .with(
+            header::CONTENT_TYPE,
+            HeaderValue::from_static("application/octet-stream"),
+        )
+        .with(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))
+        .with(X_LEVEL, HeaderValue::from_static("local"))
+        .with(X_SHA256, digest);
+    Ok(response)
+}
+
+fn render(backup: Backup) -> wire::Backup {
+    let file = |file: crate::replica::BackupFile| wire::BackupFile {
+        name: file.name,
+        bytes: file.bytes,
+    };
+    wire::Backup {
+        backup: backup.id,
+        node: backup.node,
+        taken_at: format_ms(backup.taken_at_ms),
+        cluster_id: backup.cluster_id,
+        version: backup.version,
+        position: backup.position.to_string(),
+        bytes: backup.files.iter().map(|file| file.bytes).sum(),
+        piece_bytes: backup.piece_bytes,
+        pieces: backup.pieces,
+        files: backup.files.into_iter().map(file).collect(),
+    }
+}

@@ -1,0 +1,17 @@
+//! Routes for operators: the cluster, its nodes, backups, health checks and metrics.
+
+mod backup;
+mod health;
+mod metrics;
+mod nodes;
+mod status;
+
+use super::Table;
+
+pub(super) fn routes(mut table: Table) -> Table {
+    table = status::routes(table);
+    table = nodes::routes(table);
+    table = backup::routes(table);
+    table = health::routes(table);
+    metrics::routes(table)
+}

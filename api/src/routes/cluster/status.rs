@@ -1,0 +1,210 @@
+//! Routes for the cluster as a whole. The routes that add and remove nodes are in `nodes`.
+
+use axum::response::Response;
+use http::{HeaderValue, StatusCode};
+use quorate_client::wire;
+use quorate_state_machine::Code;
+use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::http::checks;
+use crate::http::header_names::{X_FOR_NODE, X_LEVEL};
+use crate::http::operation::Operation;
+use crate::http::problem::{Kind, Problem};
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::replica::{
+    ChangeKind, ChangeStep, ClusterNode, ClusterStatus, MembershipChange, NodeHash, RaftState, Replica, Verification,
+};
+use crate::routes::Table;
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Cluster")
+        .add(
+            Operation::read("/v1/cluster", "getCluster", "Show the cluster as this node sees it")
+                .description("Works without a quorum.")
+                .without_min_position()
+                .responds::<wire::Cluster>(200),
+            get,
+        )
+        .add(
+            Operation::post("/v1/cluster/transfer", "transferLeadership", "Transfer leadership")
+                .description(
+                    "Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.",
+                )
+                .optional_json::<wire::Transfer>()
+                .admin()
+                .responds::<wire::NewLeader>(200),
+            transfer,
+        )
+        .add(
+            Operation::post(
+                "/v1/cluster/snapshot",
+                "takeSnapshot",
+                "Start a snapshot on the node that receives the request",
+            )
+            .optional_json::<Nothing>()
+            .admin()
+            .without_redirect()
+            .errors(&[Kind::Refused(Code::NotFound)])
+            .responds::<Nothing>(202),
+            snapshot,
+        )
+        .add(
+            Operation::read("/v1/cluster/verify", "verifyCluster", "Compare the states of all nodes")
+                .description("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
+                .without_min_position()
+                .admin()
+                .responds::<wire::Verification>(200),
+            verify,
+        )
+}
+
+/// Returns the cluster as this node sees it. It works without a quorum, because that is when operators need it most.
+pub(super) async fn get(call: Call) -> Result<Response, Problem> {
+    // `level` is accepted as on every read, but the response always shows this node's local view.
+    let params = call.params()?;
+    let intent = call.read_intent(&params)?.authenticated(&call).await?;
+    let cluster = call.app.replica.cluster(intent.options.deadline).await;
+    let response = reply::json(StatusCode::OK, &render_cluster(cluster, &*call.app.replica))?;
+    Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))
+}
+
+/// Transfers leadership, and responds once the new leader has taken over.
+pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
+    let wire::Transfer { to } = call.json_or_default()?;
+    to.map_or(Ok(()), |to| checks::node_id("to", to))?;
+    let intent = call.admin_intent(&call.params()?)?;
+    let told = (
+        AuditAction::TransferLeadership,
+        to.map(AuditDetail::Node).into_iter().collect(),
+    );
+    let asked = call.app.replica.transfer(to, intent.deadline);
+    let leader = call.change_cluster(&intent, None, told, asked).await?;
+    reply::json(StatusCode::OK, &wire::NewLeader { leader })
+}
+
+/// An empty JSON object.
+#[derive(Default, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Nothing {}
+
+/// Starts a snapshot on this node, whether or not it is the leader.
+pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
+    let Nothing {} = call.json_or_default()?;
+    let intent = call.admin_intent(&call.params()?)?;
+    call.check_admin(&intent, None).await?;
+    // A client behind a load balancer repeats the request until it reaches the intended node.
+    let node = call.app.replica.status().node;
+    if call
+        .parts
+        .headers
+        .get(X_FOR_NODE)
+        .is_some_and(|meant| *meant != node.to_string())
+    {
+        let detail = format!("this is node {node}, not the node that X-Quorate-For-Node names");
+        return Err(Problem::new(Kind::Refused(Code::NotFound), detail));
+    }
+    call.administer(intent.deadline, call.app.replica.take_snapshot())
+        .await?;
+    reply::json(StatusCode::ACCEPTED, &Nothing {})
+}
+
+/// Compares the states of all nodes at the same log entry.
+pub(super) async fn verify(call: Call) -> Result<Response, Problem> {
+    // `level` is accepted as on every read, but the comparison always uses a committed entry.
+    let params = call.params()?;
+    call.read_intent(&params)?;
+    let intent = call.admin_intent(&params)?;
+    call.check_admin(&intent, None).await?;
+    let deadline = intent.deadline;
+    let verification = call.administer(deadline, call.app.replica.verify(deadline)).await?;
+    let response = reply::json(StatusCode::OK, &render_verification(verification))?;
+    Ok(response.with(X_LEVEL, HeaderValue::from_static("linearizable")))
+}
+
+fn render_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluster {
+    let node = |node: ClusterNode| cluster_node(replica.node_problem(node.id), node);
+    wire::Cluster {
+        cluster_id: cluster.cluster_id,
+        version: cluster.version,
+        nodes: cluster.nodes.into_iter().map(node).collect(),
+        leader: cluster.leader,
+        term: cluster.term,
+        failures_tolerated: cluster.failures_tolerated,
+        changes: cluster.changes.into_iter().map(render_change).collect(),
+    }
+}
+
+fn cluster_node(problem: Option<String>, node: ClusterNode) -> wire::ClusterNode {
+    wire::ClusterNode {
+        id: node.id,
+        client_url: node.client_url,
+        peer_addr: node.peer_addr,
+        role: if node.voter { "voter" } else { "learner" }.to_owned(),
+        state: raft_state(node.state).to_owned(),
+        last_log: node.last_log,
+        applied: node.applied,
+        lag: node.lag,
+        problem,
+    }
+}
+
+/// Returns the name of a Raft state. A learner is reported as a follower, and its `role` shows that it does not vote.
+pub(crate) fn raft_state(state: RaftState) -> &'static str {
+    match state {
+        RaftState::Leader => "leader",
+        RaftState::Follower | RaftState::Learner => "follower",
+        RaftState::Candidate => "candidate",
+        RaftState::Unreachable => "unreachable",
+    }
+}
+
+pub(crate) fn render_change(change: MembershipChange) -> wire::Change {
+    wire::Change {
+        kind: match change.kind {
+            ChangeKind::Add => wire::ChangeKind::Add,
+            ChangeKind::Replace => wire::ChangeKind::Replace,
+            ChangeKind::Remove => wire::ChangeKind::Remove,
+        },
+        node: change.node,
+        replaces: change.replaces,
+        step: match change.step {
+            ChangeStep::Contacting => wire::ChangeStep::Contacting,
+            ChangeStep::CatchingUp => wire::ChangeStep::CatchingUp,
+            ChangeStep::Promoting => wire::ChangeStep::Promoting,
+            ChangeStep::Done => wire::ChangeStep::Done,
+            ChangeStep::Failed => wire::ChangeStep::Failed,
+        },
+        detail: change.detail,
+    }
+}
+
+/// Converts a verification to its wire form. `agree` is false if any node provided no hash, because that node was not
+/// compared.
+fn render_verification(verification: Verification) -> wire::Verification {
+    let Verification { index, revision, nodes } = verification;
+    let first = nodes.first().map(|node| &node.hash);
+    let agree = first.is_some_and(Result::is_ok) && nodes.iter().all(|node| Some(&node.hash) == first);
+    wire::Verification {
+        index,
+        revision,
+        agree,
+        nodes: nodes.into_iter().map(node_hash).collect(),
+    }
+}
+
+fn node_hash(node: NodeHash) -> wire::NodeHash {
+    let (hash, error) = match node.hash {
+        Ok(hash) => (Some(format!("{hash:032x}")), None),
+        Err(error) => (None, Some(error)),
+    };
+    wire::NodeHash {
+        id: node.id,
+        hash,
+        error,
+        differs: node.differs,
+    }
+}

@@ -1,0 +1,359 @@
+//! The HTTP server. It accepts a limited number of connections, serves HTTP/1.1 and HTTP/2 on them, closes stalled
+//! connections, and lets requests finish at shutdown.
+
+mod connection;
+pub(crate) mod cors;
+mod stall;
+pub mod tls;
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use futures::future::BoxFuture;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::conn::auto;
+use socket2::{SockRef, TcpKeepalive};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
+use tokio_util::either::Either;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tower::Service;
+
+use crate::app::App;
+use crate::auth::sign_in::RemoteAddr;
+use crate::config::{ApiConfig, Limits};
+use crate::metrics::GaugeGuard;
+use crate::replica::SharedReplica;
+use crate::server::connection::{Activity, WatchedBody, WatchedStream};
+use crate::server::stall::StallTimeout;
+use crate::server::tls::ServerTls;
+use crate::{audit, routes};
+
+/// The delay before accepting again when the process has run out of file descriptors. Nothing signals when a descriptor
+/// becomes free, so the server has to poll.
+const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(50);
+
+/// The maximum number of concurrent requests on one HTTP/2 connection. Further requests wait at the client. The limit
+/// is high because a proxy carries the event streams of many users over one connection.
+const HTTP2_STREAMS_MAX: u32 = 256;
+/// The HTTP/2 flow-control windows: how many unread body bytes a peer may send per request and per connection.
+///
+/// Bodies are read as they arrive, so these bytes are buffered only briefly. 256 KiB on each of 16,000 connections
+/// would be 4 GiB, but that takes as many requests in progress, and their limit is lower. With a round trip of 300 ms,
+/// a 4 MiB body still arrives in 10 s of the allowed 20 s.
+const HTTP2_STREAM_WINDOW: u32 = 128 << 10;
+const HTTP2_CONNECTION_WINDOW: u32 = 256 << 10;
+/// The maximum number of bytes of one response that h2 buffers for the peer. The rest counts against the response
+/// budget ([`crate::http::response_budget`]).
+const HTTP2_SEND_BYTES_MAX: usize = 64 << 10;
+/// The lowest maximum frame size that HTTP/2 allows. A higher one would only make buffers larger.
+const HTTP2_FRAME_BYTES_MAX: u32 = 16 << 10;
+/// The limits for requests that the peer resets before they are accepted (rapid reset, CVE-2023-44487), and for
+/// requests that h2 resets because of the peer's errors (RUSTSEC-2024-0003). Exceeding either closes the connection.
+const HTTP2_PENDING_RESETS_MAX: usize = 20;
+const HTTP2_ERROR_RESETS_MAX: usize = 128;
+/// The interval between pings on an idle HTTP/2 connection, and also the time-out for the reply.
+const HTTP2_PING: Duration = Duration::from_secs(20);
+
+/// The response sent to a connection over the limit, before anything is read from it.
+const TOO_MANY_CONNECTIONS: &[u8] =
+    b"HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+
+/// Serves the API until `shutdown` completes. Then stops accepting connections, ends the streams, gives running
+/// requests up to [`Limits::shutdown_grace`] to finish, and returns.
+///
+/// # Errors
+/// Currently never fails. An error on a connection closes only that connection.
+pub async fn serve(
+    listener: TcpListener,
+    replica: SharedReplica,
+    config: ApiConfig,
+    shutdown: impl Future<Output = ()>,
+) -> io::Result<()> {
+    serve_on(listener, None, replica, config, shutdown).await
+}
+
+/// Serves the API over TLS. The handshake has the same time-out as the headers of a request.
+///
+/// # Errors
+/// The same as for [`serve`].
+pub async fn serve_tls(
+    listener: TcpListener,
+    tls: ServerTls,
+    replica: SharedReplica,
+    config: ApiConfig,
+    shutdown: impl Future<Output = ()>,
+) -> io::Result<()> {
+    serve_on(listener, Some(Arc::new(tls)), replica, config, shutdown).await
+}
+
+async fn serve_on(
+    listener: TcpListener,
+    tls: Option<Arc<ServerTls>>,
+    replica: SharedReplica,
+    config: ApiConfig,
+    shutdown: impl Future<Output = ()>,
+) -> io::Result<()> {
+    let app = App::new(replica, config);
+    let server = Server {
+        router: routes::build(Arc::clone(&app)),
+        permits: Arc::new(Semaphore::new(app.limits.connections_max)),
+        connections: TaskTracker::new(),
+        force_close: CancellationToken::new(),
+        tls,
+        app,
+    };
+    let mut shutdown = std::pin::pin!(shutdown);
+    loop {
+        tokio::select! {
+            biased;
+            () = &mut shutdown => break,
+            accepted = listener.accept() => match accepted {
+                Ok((socket, peer)) => server.accept(socket, peer),
+                Err(error) => {
+                    tracing::warn!(%error, "failed to accept a connection");
+                    tokio::time::sleep(ACCEPT_RETRY_AFTER).await;
+                }
+            },
+        }
+    }
+    drop(listener);
+    server.close().await;
+    Ok(())
+}
+
+/// Returns TCP keep-alive settings that probe after 15 s of silence and close the connection 15 s later.
+fn keep_alive() -> TcpKeepalive {
+    let every = Duration::from_secs(5);
+    TcpKeepalive::new()
+        .with_time(Duration::from_secs(15))
+        .with_interval(every)
+        .with_retries(3)
+}
+
+/// Sets `TCP_USER_TIMEOUT`, so that a lost client of a user feed is detected within 45 s.
+///
+/// TCP sends no keep-alive probes while data, such as a bookmark, is unacknowledged. Without this time-out, the feed of
+/// a phone that lost its network would stay open for 15 minutes and suppress the user's push notifications.
+fn set_user_timeout(_socket: &TcpStream) {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = SockRef::from(_socket).set_tcp_user_timeout(Some(Duration::from_secs(45))) {
+        tracing::debug!(%error, "failed to set TCP_USER_TIMEOUT");
+    }
+}
+
+struct Server {
+    app: Arc<App>,
+    router: Router,
+    permits: Arc<Semaphore>,
+    connections: TaskTracker,
+    /// Closes the connections that are still open after the shutdown grace period.
+    force_close: CancellationToken,
+    tls: Option<Arc<ServerTls>>,
+}
+
+impl Server {
+    fn accept(&self, socket: TcpStream, peer: SocketAddr) {
+        let Ok(place) = Arc::clone(&self.permits).try_acquire_owned() else {
+            self.app.metrics.connections_cut.with_label_values(&["too_many"]).inc();
+            // Best effort, without waiting: the response fits into the empty socket buffer. A TLS client could not read
+            // it, so skip it if TLS is required.
+            if self.tls.as_ref().is_none_or(|tls| tls.is_optional()) {
+                let _ = socket.try_write(TOO_MANY_CONNECTIONS);
+            }
+            return;
+        };
+        // Keep-alive detects clients that disappear silently during a long poll or a stream.
+        if let Err(error) = SockRef::from(&socket).set_tcp_keepalive(&keep_alive()) {
+            tracing::debug!(%error, %peer, "failed to set TCP keep-alive");
+        }
+        // Send responses without delay, because they are small and the client is waiting for them.
+        if let Err(error) = socket.set_nodelay(true) {
+            tracing::debug!(%error, %peer, "failed to set TCP_NODELAY");
+        }
+        let connection = run(
+            Arc::clone(&self.app),
+            self.router.clone(),
+            self.tls.clone(),
+            socket,
+            peer,
+            self.force_close.clone(),
+            place,
+        );
+        self.connections.spawn(connection);
+    }
+
+    async fn close(self) {
+        self.app.closing.cancel();
+        self.connections.close();
+        if tokio::time::timeout(self.app.limits.shutdown_grace, self.connections.wait())
+            .await
+            .is_err()
+        {
+            tracing::warn!(
+                connections = self.connections.len(),
+                "closing connections that did not finish in time"
+            );
+            self.force_close.cancel();
+            self.connections.wait().await;
+        }
+        tokio::join!(audit::finish(&self.app), self.app.push.finish(), self.app.bus.finish());
+    }
+}
+
+async fn run(
+    app: Arc<App>,
+    router: Router,
+    tls: Option<Arc<ServerTls>>,
+    socket: TcpStream,
+    peer: SocketAddr,
+    cut: CancellationToken,
+    _place: OwnedSemaphorePermit,
+) {
+    let _counted = GaugeGuard::new(&app.metrics.connections);
+    let mut socket = StallTimeout::new(socket, app.limits.write_stall_timeout);
+    let errand = socket.callback();
+    let line = match tls {
+        None => Either::Left(socket),
+        Some(tls) => {
+            let received = tokio::select! {
+                received = tokio::time::timeout(app.limits.header_read_timeout, tls.accept(socket)) => received,
+                () = app.closing.cancelled() => return,
+            };
+            let refused = match received {
+                Ok(Ok(line)) => Ok(line),
+                Ok(Err(refused)) => Err(refused.0),
+                Err(_) => Err("tls_timeout"),
+            };
+            match refused {
+                Ok(line) => line,
+                Err(reason) => {
+                    app.metrics.connections_cut.with_label_values(&[reason]).inc();
+                    return;
+                }
+            }
+        }
+    };
+    let activity = Activity::new();
+    let upgrade = Upgrade::default();
+    let io = WatchedStream::new(line, Arc::clone(&activity));
+    let service = {
+        let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
+        service_fn(move |request: http::Request<hyper::body::Incoming>| {
+            let at_work = activity.request();
+            if request.uri().path() == "/v1/stream" {
+                errand.get_or_init(|| set_user_timeout);
+            }
+            // A router is always ready, so there is no need to call `poll_ready`.
+            let mut request = request.map(Body::new);
+            request.extensions_mut().insert(RemoteAddr(peer));
+            request.extensions_mut().insert(upgrade.clone());
+            let answered = router.clone().call(request);
+            async move {
+                answered
+                    .await
+                    .map(|answer| answer.map(|body| WatchedBody { body, _active: at_work }))
+            }
+        })
+    };
+    let builder = protocols(&app.limits);
+    let mut connection = std::pin::pin!(builder.serve_connection_with_upgrades(TokioIo::new(io), service));
+    let mut is_closing = false;
+    loop {
+        tokio::select! {
+            ended = connection.as_mut() => {
+                if let Err(error) = ended {
+                    if let Some(reason) = activity.flooded() {
+                        app.metrics.connections_cut.with_label_values(&[reason]).inc();
+                    }
+                    tracing::debug!(%error, %peer, "a connection failed");
+                    return;
+                }
+                break;
+            }
+            () = app.closing.cancelled(), if !is_closing => {
+                is_closing = true;
+                connection.as_mut().graceful_shutdown();
+            }
+            () = cut.cancelled() => return,
+            reason = wait_for_timeout(&activity, &app.limits) => {
+                app.metrics.connections_cut.with_label_values(&[reason]).inc();
+                return;
+            }
+        }
+    }
+    // Run an upgraded WebSocket in this task, so that it keeps the connection's permit and shuts down like any other
+    // connection.
+    if let Some(socket) = upgrade.take() {
+        tokio::select! {
+            () = socket => {}
+            () = cut.cancelled() => {}
+        }
+    }
+}
+
+/// A slot in which a request that upgrades to a WebSocket leaves the future that serves the connection afterwards.
+#[derive(Clone, Default)]
+pub(crate) struct Upgrade(Arc<Mutex<Option<BoxFuture<'static, ()>>>>);
+
+impl Upgrade {
+    pub(crate) fn continue_with(&self, socket: impl Future<Output = ()> + Send + 'static) {
+        *self.slot() = Some(Box::pin(socket));
+    }
+
+    fn take(&self) -> Option<BoxFuture<'static, ()>> {
+        self.slot().take()
+    }
+
+    /// Locks the slot. The lock is held only to move the future in or out, never across an await.
+    fn slot(&self) -> MutexGuard<'_, Option<BoxFuture<'static, ()>>> {
+        self.0.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+/// Waits until the connection has been idle, or a request's headers incomplete, for too long. Returns the reason.
+async fn wait_for_timeout(activity: &Activity, limits: &Limits) -> &'static str {
+    // A deadline that is set between two checks is noticed at most this late.
+    let look = limits.header_read_timeout / 4;
+    loop {
+        let now = Instant::now();
+        match activity.deadline(limits) {
+            Some((deadline, reason)) if deadline <= now => return reason,
+            Some((deadline, _)) => tokio::time::sleep_until(deadline.min(now + look)).await,
+            // A request is in progress. A stream may last for days, so wait for it to end instead of polling.
+            None => activity.wait_idle().await,
+        }
+    }
+}
+
+fn protocols(limits: &Limits) -> auto::Builder<TokioExecutor> {
+    let mut builder = auto::Builder::new(TokioExecutor::new());
+    builder
+        .http1()
+        .timer(TokioTimer::new())
+        // `Activity` enforces this time-out instead, and also covers silent and idle connections.
+        .header_read_timeout(None)
+        .max_headers(limits.header_count_max)
+        .max_buf_size(limits.header_bytes_max);
+    builder
+        .http2()
+        .timer(TokioTimer::new())
+        .max_header_list_size(u32::try_from(limits.header_bytes_max).unwrap_or(u32::MAX))
+        .max_concurrent_streams(HTTP2_STREAMS_MAX)
+        .initial_stream_window_size(HTTP2_STREAM_WINDOW)
+        .initial_connection_window_size(HTTP2_CONNECTION_WINDOW)
+        .max_send_buf_size(HTTP2_SEND_BYTES_MAX)
+        .max_frame_size(HTTP2_FRAME_BYTES_MAX)
+        .max_pending_accept_reset_streams(HTTP2_PENDING_RESETS_MAX)
+        .max_local_error_reset_streams(HTTP2_ERROR_RESETS_MAX)
+        .keep_alive_interval(HTTP2_PING)
+        .keep_alive_timeout(HTTP2_PING);
+    builder
+}

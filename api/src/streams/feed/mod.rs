@@ -1,0 +1,533 @@
+//! Produces the events of one room stream.
+//!
+//! The feed pulls: it reads the changes after its last position, writes them to a small buffer in front of the socket,
+//! and waits for a hint that there are more. That buffer is the only queue per reader, so a slow reader costs the node
+//! nothing extra and is disconnected after a time-out.
+//!
+//! A reader usually gets its events from the room's tail, a cache that one reader fills from the state for all readers.
+//! A reader that is behind the tail queries the state itself. In both cases, each step checks in the state that the
+//! reader may still read the room.
+//!
+//! A small step runs immediately. A large step waits for a permit, runs off the worker threads, and counts against the
+//! response budget until the connection has written it.
+//!
+//! `ring` holds the tail of one room, `tails` shares the tails among readers, and `outlet` leads to the socket.
+
+pub(crate) mod outlet;
+mod ring;
+pub(crate) mod tails;
+
+use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::{Bytes, BytesMut};
+use futures::future::BoxFuture;
+use quorate_state_machine::audit::Origin;
+use quorate_state_machine::{Caller, Code, GetChanges, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
+use tokio::time::Instant;
+
+use crate::admission::budget::{Events, LARGE_BYTES, Share};
+use crate::admission::caller_permits::WorkPermit;
+use crate::admission::concurrency::Permit;
+use crate::admission::offload::run_blocking;
+use crate::admission::rate_key::RateKey;
+use crate::app::App;
+use crate::auth::revocation::session_ended;
+use crate::http::dispatch::position_of;
+use crate::replica::{Level, ReadOptions, ReplicaError};
+use crate::streams::sse;
+use outlet::Outlet;
+use ring::{Chunk, Lookup, Page, Piece};
+use tails::TailHandle;
+
+/// The number of items in the first query, when their size is still unknown.
+pub(crate) const FIRST_ITEMS: u32 = 32;
+/// The maximum number of items in one query.
+const ITEMS_MAX: u32 = 256;
+/// A step ends with the event that reaches this size, which is a few hundred small messages.
+const QUERY_BYTES: usize = 256 << 10;
+/// The maximum bytes of rows that a step reads while it holds a permit. If its items need more, it retries with an
+/// eighth of them.
+const ROWS_BYTES_MAX: usize = 8 << 20;
+/// The target size of a piece passed to the connection. A frame is never split, so one large message may exceed it.
+const CHUNK_BYTES: usize = 16 << 10;
+/// The delay before retrying a query that the node was temporarily unable to answer.
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+
+pub(crate) struct Feed {
+    pub(crate) app: Arc<App>,
+    pub(crate) room: String,
+    pub(crate) caller: Caller,
+    /// The origin of the request, for the audit.
+    pub(crate) origin: Origin,
+    /// `None` for root.
+    pub(crate) rate_key: Option<RateKey>,
+    pub(crate) room_id: RoomId,
+    /// Where in the room's history the stream starts.
+    pub(crate) cursor: RoomCursor,
+    /// The position of the state when the stream was opened.
+    pub(crate) opened: Position,
+    /// Counts against [`crate::Limits::streams_max`] for as long as the feed runs.
+    pub(crate) permit: Permit,
+}
+
+/// Why a stream ends.
+pub(crate) enum End {
+    /// The node is shutting down, or the reader has lost access. No final event is sent.
+    Silent,
+    /// The reader has disconnected.
+    Gone,
+    Slow,
+    /// The room was deleted. Holds the position of a state without the room.
+    Deleted(Position),
+    /// The reader's position has expired. Holds the state's current position.
+    Expired(Position),
+}
+
+impl Feed {
+    /// Starts the stream and returns its body. `first` is the first page, if it was small enough to be read in advance.
+    pub(crate) fn start(self, first: Option<RoomChanges>) -> Body {
+        let (outlet, body, last) = outlet::channel(
+            self.app.limits.slow_consumer_after,
+            self.app.metrics.events_delivered.clone(),
+        );
+        tokio::spawn(async move {
+            let _place = self.permit;
+            let (position, after_seq) = match self.cursor {
+                RoomCursor::After(position) => (position, None),
+                RoomCursor::AfterSeq(seq) => (self.opened, Some(seq)),
+                RoomCursor::Now => (self.opened, None),
+            };
+            let mut run = Run {
+                outlet,
+                position,
+                after_seq,
+                is_behind: true,
+                rate_key: self.rate_key,
+                bookmarked: None,
+                items: FIRST_ITEMS,
+                shutdown: shutdown_or_revoked(&self.app, &self.caller),
+                room_id: self.room_id,
+                follower: self
+                    .app
+                    .tails
+                    .follow(self.room_id, || self.app.replica.watch(Topic::Room(self.room_id))),
+                app: self.app,
+                room: self.room,
+                caller: self.caller,
+                origin: self.origin,
+                is_audited: false,
+            };
+            let Err(end) = run.follow(first).await;
+            if let Some(frame) = run.final_frame(end) {
+                // The reader may have disconnected.
+                let _ = last.send(frame);
+            }
+        });
+        body
+    }
+}
+
+pub(crate) fn shutdown(app: &App) -> BoxFuture<'static, ()> {
+    let closing = app.closing.clone();
+    let shutting_down = app.replica.shutting_down();
+    Box::pin(async move {
+        tokio::select! {
+            () = closing.cancelled() => {}
+            () = shutting_down => {}
+        }
+    })
+}
+
+/// Returns a future that completes when the node shuts down or the caller's session ends.
+pub(crate) fn shutdown_or_revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
+    let (shutdown, revoked) = (shutdown(app), session_ended(app, caller));
+    Box::pin(async move {
+        tokio::select! {
+            () = shutdown => {}
+            () = revoked => {}
+        }
+    })
+}
+
+fn bytes_of(pieces: &[Piece]) -> usize {
+    pieces.iter().map(|piece| piece.frames.len()).sum()
+}
+
+struct Run {
+    app: Arc<App>,
+    room: String,
+    room_id: RoomId,
+    follower: TailHandle,
+    caller: Caller,
+    rate_key: Option<RateKey>,
+    origin: Origin,
+    /// Whether the audit has recorded that this reader has access only as an admin.
+    is_audited: bool,
+    /// The position up to which all events are in the outlet.
+    position: Position,
+    /// If set, the replay of the messages after this seq has not begun, and `position` is where the stream was opened.
+    after_seq: Option<Seq>,
+    /// Whether this reader's last own query was truncated, so that more changes are waiting.
+    is_behind: bool,
+    /// When the last bookmark was written.
+    bookmarked: Option<Instant>,
+    /// The number of items for this reader's next own query.
+    items: u32,
+    shutdown: BoxFuture<'static, ()>,
+    outlet: Outlet,
+}
+
+/// A reader's progress after a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    /// There may be more changes, so the reader checks again immediately.
+    Behind,
+    CaughtUp,
+    /// The node is temporarily unable to answer.
+    Unknown,
+}
+
+/// The result of a query.
+enum QueryResult {
+    Changes(RoomChanges),
+    TooLarge,
+    /// The node is temporarily unable to answer.
+    Unknown,
+}
+
+impl Run {
+    async fn follow(&mut self, first: Option<RoomChanges>) -> Result<Infallible, End> {
+        let mut hints = self.follower.hints();
+        // A bookmark promises that everything before it was delivered. For a stream that starts after a seq, that is
+        // true only once the replay is complete.
+        if self.after_seq.is_none() {
+            self.bookmark(self.position);
+        }
+        // The first page may have been read before the tail subscribed to hints, so the loop always checks for more.
+        if let Some(first) = first {
+            self.deliver_small(first).await?;
+        }
+        loop {
+            // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
+            hints.mark_unchanged();
+            let until = match self.step().await? {
+                Progress::Behind => continue,
+                Progress::CaughtUp => self.bookmark_due(),
+                Progress::Unknown => Instant::now() + RETRY_AFTER,
+            };
+            tokio::select! {
+                hint = hints.changed() => hint.map_err(|_| End::Silent)?,
+                () = tokio::time::sleep_until(until) => {}
+                () = &mut self.shutdown => return Err(End::Silent),
+                () = self.outlet.closed() => return Err(End::Gone),
+            }
+        }
+    }
+
+    /// Delivers the next changes, if there are any.
+    async fn step(&mut self) -> Result<Progress, End> {
+        if self.after_seq.is_some() {
+            return self.catch_up().await;
+        }
+        let is_due = self.bookmarked.is_some() && Instant::now() >= self.bookmark_due();
+        let look = match self.follower.lookup(self.position) {
+            Lookup::Pieces { .. } if is_due => Lookup::UpToDate,
+            look => look,
+        };
+        match look {
+            Lookup::Pieces { pieces, next } => {
+                // Check even if there are no pieces, because losing access must end the stream.
+                if !self.may_read().await? {
+                    return Ok(Progress::Unknown);
+                }
+                self.is_behind = false;
+                self.deliver_or_catch_up(pieces, next, true, Events::Shared).await
+            }
+            // A reader that is behind needs changes that no other reader wants.
+            _ if self.is_behind => self.step_alone().await,
+            Lookup::OutOfRange => self.step_alone().await,
+            Lookup::Stale => self.step_for_all(false).await,
+            // A bookmark must reflect the current state, so query it first.
+            _ if is_due => self.step_for_all(true).await,
+            Lookup::UpToDate => self.deliver(Vec::new(), self.position, false, None).await,
+        }
+    }
+
+    /// Queries the state for the changes after this reader's position, bypassing the tail. There are usually few.
+    async fn step_alone(&mut self) -> Result<Progress, End> {
+        self.app.long_work.pace().await;
+        let after = RoomCursor::After(self.position);
+        match self.query(after, self.items, LARGE_BYTES).await? {
+            QueryResult::Changes(changes) => self.deliver_small(changes).await,
+            QueryResult::TooLarge => self.catch_up().await,
+            QueryResult::Unknown => Ok(Progress::Unknown),
+        }
+    }
+
+    /// Like `step_alone`, as a large step. The future is boxed, so that a stream that is up to date needs no memory for
+    /// it.
+    fn catch_up(&mut self) -> BoxFuture<'_, Result<Progress, End>> {
+        Box::pin(async move {
+            self.flush().await?;
+            let turn = self.backlog_permit().await?;
+            let after = self.after_seq.map(RoomCursor::AfterSeq);
+            let after = after.unwrap_or(RoomCursor::After(self.position));
+            let Some(page) = run_blocking(self.read_large(after, self.items)).await? else {
+                return Ok(Progress::Unknown);
+            };
+            let (pieces, next, more) = self.take_page(page);
+            let share = self.app.responses.hold(&self.rate_key, bytes_of(&pieces));
+            drop(turn);
+            self.deliver(pieces, next, more, Some(share)).await
+        })
+    }
+
+    /// Waits for a permit for a large step, and keeps the stream alive meanwhile.
+    async fn backlog_permit(&mut self) -> Result<WorkPermit, End> {
+        let (app, caller) = (Arc::clone(&self.app), self.rate_key.clone());
+        let mut turn = pin!(app.long_work.acquire_for_backlog(&caller, &app.responses));
+        loop {
+            let due = self.bookmark_due();
+            tokio::select! {
+                turn = &mut turn => return Ok(turn),
+                () = &mut self.shutdown => return Err(End::Silent),
+                () = self.outlet.closed() => return Err(End::Gone),
+                () = tokio::time::sleep_until(due) => {}
+            }
+            let mut frame = BytesMut::new();
+            match &mut self.bookmarked {
+                Some(bookmarked) => {
+                    *bookmarked = Instant::now();
+                    sse::bookmark(&mut frame, &self.room, self.position);
+                }
+                None => sse::keep_alive(&mut frame),
+            }
+            self.outlet.offer(frame);
+        }
+    }
+
+    /// Reads and encodes a large step. Returns `None` if the node is temporarily unable to answer.
+    async fn read_large(&mut self, after: RoomCursor, mut limit: u32) -> Result<Option<Page>, End> {
+        let mut changes = loop {
+            let bytes_max = if limit > 1 { ROWS_BYTES_MAX } else { usize::MAX };
+            match self.query(after, limit, bytes_max).await? {
+                QueryResult::Changes(changes) => break changes,
+                QueryResult::TooLarge => limit = limit.div_ceil(8),
+                QueryResult::Unknown => return Ok(None),
+            }
+        };
+        // A query after a seq returns only messages. Stop at the position where the stream was opened, because later
+        // changes must include the other events too.
+        let opened = self.position;
+        if matches!(after, RoomCursor::AfterSeq(_)) && changes.next.revision > opened.revision {
+            changes.items.retain(|item| item.position.revision <= opened.revision);
+            (changes.next, changes.more) = (opened, true);
+        }
+        Ok(Some(self.encode(changes)))
+    }
+
+    /// Extends the tail from the state and delivers the part that is new to this reader. Skips the query if another
+    /// reader has just made it, unless `must` is set.
+    async fn step_for_all(&mut self, must: bool) -> Result<Progress, End> {
+        let tail = self.follower.tail();
+        let turn = tail.lock_query().await;
+        if !must && self.follower.lookup(self.position) != Lookup::Stale {
+            return Ok(Progress::Behind);
+        }
+        let (after, limit) = self.follower.next_query(self.position);
+        let cursor = RoomCursor::After(after);
+        let page = match self.query(cursor, limit, LARGE_BYTES).await? {
+            QueryResult::Changes(changes) => Some(self.encode(changes)),
+            QueryResult::TooLarge => {
+                // Do not wait for space in this caller's budget, because the other readers are waiting for this query.
+                let app = Arc::clone(&self.app);
+                let _turn = app.long_work.acquire_for_tail().await;
+                Box::pin(run_blocking(self.read_large(cursor, limit))).await?
+            }
+            QueryResult::Unknown => None,
+        };
+        let Some(Page {
+            encoded: written,
+            next,
+            more,
+        }) = page
+        else {
+            return Ok(Progress::Unknown);
+        };
+        let mine = self.follower.extend(after, written, next, more, self.position);
+        drop(turn);
+        match mine {
+            Some((pieces, next)) => self.deliver_or_catch_up(pieces, next, more, Events::Shared).await,
+            None => Ok(Progress::Behind),
+        }
+    }
+
+    fn encode(&self, changes: RoomChanges) -> Page {
+        let page = ring::page(&self.room, changes);
+        self.app.metrics.events_encoded.inc_by(page.encoded.events as u64);
+        page
+    }
+
+    /// Unpacks a page that was read for this reader only, and updates the reader's progress.
+    fn take_page(&mut self, page: Page) -> (Vec<Piece>, Position, bool) {
+        let Page {
+            encoded: written,
+            next,
+            more,
+        } = page;
+        self.items = written.items_next.unwrap_or(self.items);
+        self.is_behind = more;
+        (written.chunks.into_iter().map(Chunk::whole).collect(), next, more)
+    }
+
+    /// Checks that the reader may read the room, in a state at least as new as the tail. Returns `false` if the node is
+    /// temporarily unable to answer, and an error if the reader has lost access.
+    async fn may_read(&mut self) -> Result<bool, End> {
+        if self.caller == Caller::Root {
+            return Ok(true);
+        }
+        let found = self.query(RoomCursor::Now, 1, usize::MAX).await?;
+        Ok(matches!(found, QueryResult::Changes(_)))
+    }
+
+    /// Reads the next changes, unless they need more than `bytes_max` bytes of rows.
+    async fn query(&mut self, after: RoomCursor, limit: u32, bytes_max: usize) -> Result<QueryResult, End> {
+        let changes = GetChanges {
+            room: self.room.clone(),
+            after,
+            limit,
+        };
+        let deadline = std::time::Instant::now() + self.app.limits.request_timeout;
+        // A local read is enough: a stream guarantees order and completeness, not freshness.
+        let options = ReadOptions {
+            deadline,
+            level: Level::Local,
+            min_position: None,
+        };
+        let answered = match self.app.query_limited(&self.caller, changes, options, bytes_max).await {
+            Ok(Some(answered)) => answered,
+            Ok(None) => return Ok(QueryResult::TooLarge),
+            Err(ReplicaError::NotReady(_) | ReplicaError::NoLeader | ReplicaError::Overloaded(_)) => {
+                return Ok(QueryResult::Unknown);
+            }
+            Err(_) => return Err(End::Silent),
+        };
+        // An admin may have left the room since the stream began, so check on every query.
+        self.is_audited =
+            answered.as_admin && (self.is_audited || self.app.note_stream(&self.caller, &self.origin, &self.room));
+        let state = position_of(&answered);
+        match answered.answer {
+            Ok(page) => {
+                // A room that was recreated with the same name is a different room.
+                if page.room == self.room_id {
+                    Ok(QueryResult::Changes(page))
+                } else {
+                    Err(End::Silent)
+                }
+            }
+            Err(rejection) if rejection.code == Code::PositionExpired => Err(End::Expired(state)),
+            Err(rejection) if rejection.code == Code::NotFound => Err(End::Deleted(state)),
+            // The reader has left the room or was deleted.
+            Err(_) => Err(End::Silent),
+        }
+    }
+
+    async fn deliver_small(&mut self, changes: RoomChanges) -> Result<Progress, End> {
+        let page = self.encode(changes);
+        let (pieces, next, more) = self.take_page(page);
+        self.deliver_or_catch_up(pieces, next, more, Events::Own).await
+    }
+
+    /// Delivers the pieces. If they are large and the budget has no space, drops them and reads them again when it has.
+    async fn deliver_or_catch_up(
+        &mut self,
+        pieces: Vec<Piece>,
+        next: Position,
+        more: bool,
+        events: Events,
+    ) -> Result<Progress, End> {
+        let (bytes, mut share) = (bytes_of(&pieces), None);
+        if bytes > LARGE_BYTES {
+            share = self.app.responses.try_hold(&self.rate_key, bytes, events);
+            if share.is_none() {
+                drop(pieces);
+                return self.catch_up().await;
+            }
+        }
+        self.deliver(pieces, next, more, share).await
+    }
+
+    /// Passes the pieces to the outlet and advances the position to `next`.
+    async fn deliver(
+        &mut self,
+        pieces: Vec<Piece>,
+        next: Position,
+        more: bool,
+        share: Option<Share>,
+    ) -> Result<Progress, End> {
+        self.outlet.count_against(share);
+        let is_last = pieces.last().is_some_and(|piece| piece.is_last);
+        if !pieces.is_empty() {
+            self.put(pieces).await?;
+        }
+        (self.position, self.after_seq) = (next, None);
+        if is_last {
+            self.flush().await?;
+            return Err(End::Silent);
+        }
+        let caught_up_first = !more && self.bookmarked.is_none();
+        if caught_up_first || (self.bookmarked.is_some() && Instant::now() >= self.bookmark_due()) {
+            self.bookmark(next);
+        }
+        if !self.outlet.is_flushed() {
+            self.flush().await?;
+        }
+        self.outlet.count_against(None);
+        Ok(if more { Progress::Behind } else { Progress::CaughtUp })
+    }
+
+    fn bookmark(&mut self, position: Position) {
+        self.outlet
+            .write(position, |frames| sse::bookmark(frames, &self.room, position));
+        self.bookmarked = Some(Instant::now());
+    }
+
+    fn bookmark_due(&self) -> Instant {
+        self.bookmarked.unwrap_or_else(Instant::now) + self.app.limits.bookmark_interval
+    }
+
+    async fn put(&mut self, pieces: Vec<Piece>) -> Result<(), End> {
+        tokio::select! {
+            biased;
+            () = &mut self.shutdown => Err(End::Silent),
+            put = self.outlet.put(pieces) => put,
+        }
+    }
+
+    async fn flush(&mut self) -> Result<(), End> {
+        tokio::select! {
+            biased;
+            () = &mut self.shutdown => Err(End::Silent),
+            flushed = self.outlet.flush() => flushed,
+        }
+    }
+
+    /// Returns the final frame that explains why the stream ends, if that reason has one.
+    fn final_frame(&self, end: End) -> Option<Bytes> {
+        let mut frame = BytesMut::new();
+        match end {
+            End::Silent | End::Gone => return None,
+            End::Slow => {
+                self.app.metrics.slow_consumers.inc();
+                sse::slow_consumer(&mut frame, &self.room, self.outlet.sent());
+            }
+            End::Deleted(state) => sse::deleted(&mut frame, &self.room, state),
+            End::Expired(state) => sse::expired(&mut frame, &self.room, state),
+        }
+        Some(frame.freeze())
+    }
+}

@@ -1,0 +1,328 @@
+//! The newest changes of one room, encoded once for all its readers. This module does no IO; [`super::tails`] and
+//! [`super`] decide which reader queries the state, and when.
+
+use std::collections::VecDeque;
+
+use bytes::{Bytes, BytesMut};
+use quorate_state_machine::{Position, Revision, RoomChange, RoomChangeBody, RoomChanges};
+
+use super::{CHUNK_BYTES, FIRST_ITEMS, ITEMS_MAX, QUERY_BYTES};
+use crate::streams::sse;
+
+/// The maximum bytes cached per room, equal to the result of one query. The newest chunk is kept even if it is larger.
+/// Readers that were woken together are less than this apart; a reader further behind queries the state itself.
+pub(super) const ROOM_BYTES_MAX: usize = QUERY_BYTES;
+
+/// Frames in one allocation of about [`CHUNK_BYTES`]. A reader that holds any part keeps the whole allocation alive.
+#[derive(Debug)]
+pub(super) struct Chunk {
+    frames: Bytes,
+    /// For each frame, the position after it and its end offset in `frames`.
+    ends: Vec<(Position, usize)>,
+    /// The memory that the chunk uses.
+    bytes: usize,
+    /// Whether its last frame is the room's final event.
+    is_last: bool,
+}
+
+/// A part of a chunk that is being sent to a reader.
+#[derive(Debug, PartialEq)]
+pub(super) struct Piece {
+    pub(super) frames: Bytes,
+    pub(super) events: usize,
+    /// The position after its last frame.
+    pub(super) position: Position,
+    /// Whether it ends with the room's final event.
+    pub(super) is_last: bool,
+}
+
+impl Chunk {
+    fn end(&self) -> Position {
+        let (end, _) = self.ends.last().expect("a chunk has a frame");
+        *end
+    }
+
+    /// Returns the part of the chunk that a reader at `position` has not received yet.
+    fn after(&self, position: Position) -> Option<Piece> {
+        let seen = self
+            .ends
+            .partition_point(|(end, _)| sort_key(*end) <= sort_key(position));
+        let start = match seen.checked_sub(1) {
+            Some(last_seen) => self.ends[last_seen].1,
+            None => 0,
+        };
+        (seen < self.ends.len()).then(|| Piece {
+            frames: self.frames.slice(start..),
+            events: self.ends.len() - seen,
+            position: self.end(),
+            is_last: self.is_last,
+        })
+    }
+
+    pub(super) fn whole(self) -> Piece {
+        Piece {
+            position: self.end(),
+            events: self.ends.len(),
+            frames: self.frames,
+            is_last: self.is_last,
+        }
+    }
+}
+
+/// The changes from one query, encoded as frames.
+#[derive(Debug, Default)]
+pub(super) struct EncodedChanges {
+    pub(super) chunks: Vec<Chunk>,
+    pub(super) events: usize,
+    /// The number of items for the next query, estimated from the size of these.
+    pub(super) items_next: Option<u32>,
+    /// Whether a message was edited or redacted, which may make previously encoded frames stale.
+    rewrites: bool,
+}
+
+/// An encoded page of changes.
+pub(super) struct Page {
+    pub(super) encoded: EncodedChanges,
+    /// The position up to which the page is complete.
+    pub(super) next: Position,
+    pub(super) more: bool,
+}
+
+/// Encodes a page. It is truncated after the change that brings it to [`QUERY_BYTES`].
+pub(super) fn page(room: &str, changes: RoomChanges) -> Page {
+    let RoomChanges { items, next, more, .. } = changes;
+    let count = items.len();
+    let written = encode_up_to(room, items, QUERY_BYTES);
+    let cut = written.chunks.last().filter(|_| written.events < count).map(Chunk::end);
+    Page {
+        encoded: written,
+        next: cut.unwrap_or(next),
+        more: more || cut.is_some(),
+    }
+}
+
+#[cfg(test)]
+pub(super) fn encode(room: &str, changes: Vec<RoomChange>) -> EncodedChanges {
+    encode_up_to(room, changes, usize::MAX)
+}
+
+fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> EncodedChanges {
+    let mut written = EncodedChanges::default();
+    let (mut frames, mut ends) = (BytesMut::new(), Vec::new());
+    let mut bytes = 0;
+    for change in changes {
+        let position = change.position;
+        written.rewrites |= matches!(change.body, RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_));
+        let is_last = sse::change(&mut frames, room, change);
+        ends.push((position, frames.len()));
+        written.events += 1;
+        if frames.len() >= CHUNK_BYTES || is_last {
+            bytes += frames.len();
+            written
+                .chunks
+                .push(chunk(std::mem::take(&mut frames), std::mem::take(&mut ends), is_last));
+        }
+        if is_last || bytes >= bytes_max {
+            break;
+        }
+    }
+    if !ends.is_empty() {
+        bytes += frames.len();
+        written.chunks.push(chunk(frames, ends, false));
+    }
+    written.items_next = bytes.checked_div(written.events).map(|average| {
+        let fit = QUERY_BYTES / average.max(1);
+        u32::try_from(fit).unwrap_or(ITEMS_MAX).clamp(1, ITEMS_MAX)
+    });
+    written
+}
+
+fn chunk(frames: BytesMut, mut ends: Vec<(Position, usize)>, is_last: bool) -> Chunk {
+    ends.shrink_to_fit();
+    Chunk {
+        bytes: frames.capacity() + std::mem::size_of_val(ends.as_slice()),
+        frames: frames.freeze(),
+        ends,
+        is_last,
+    }
+}
+
+/// Returns the sort key of a position within its epoch.
+fn sort_key(position: Position) -> (Revision, u32) {
+    (position.revision, position.index)
+}
+
+/// Returns whether all changes of `revision` are at or before `position`.
+fn covers(position: Position, revision: Revision) -> bool {
+    sort_key(position) >= (revision, Position::WHOLE)
+}
+
+/// The result of checking the ring for a reader.
+#[derive(Debug, PartialEq)]
+pub(super) enum Lookup {
+    /// The reader has every change that this node knows of.
+    UpToDate,
+    /// These pieces are all the changes up to `next`.
+    Pieces { pieces: Vec<Piece>, next: Position },
+    /// The ring is out of date and must be extended from the state.
+    Stale,
+    /// The reader's position is outside the ring, so the reader must query the state itself.
+    OutOfRange,
+}
+
+#[derive(Debug)]
+pub(super) struct Ring {
+    /// The range of positions that `chunks` covers completely. `None` before the first query.
+    span: Option<(Position, Position)>,
+    /// The encoded changes, with the content that they had when the newest chunk was read.
+    chunks: VecDeque<Chunk>,
+    bytes: usize,
+    /// Whether the last query was truncated, so that more changes are waiting.
+    more: bool,
+    /// The number of items for the next query.
+    items: u32,
+}
+
+impl Default for Ring {
+    fn default() -> Self {
+        Self {
+            span: None,
+            chunks: VecDeque::new(),
+            bytes: 0,
+            more: false,
+            items: FIRST_ITEMS,
+        }
+    }
+}
+
+impl Ring {
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Returns what the ring has for a reader that had caught up at `position`. `told` is the room's latest revision
+    /// that watchers were notified of. Pieces are returned only while no newer change is known, because that change
+    /// could have redacted a cached text.
+    pub(super) fn lookup(&self, position: Position, told: Revision) -> Lookup {
+        let Some((from, to)) = self.span else {
+            return Lookup::Stale;
+        };
+        if (position.epoch, position.space) != (to.epoch, to.space) || sort_key(position) < sort_key(from) {
+            return Lookup::OutOfRange;
+        }
+        if sort_key(position) > sort_key(to) && covers(position, told) {
+            return Lookup::UpToDate;
+        }
+        if self.more || !covers(to, told) {
+            return Lookup::Stale;
+        }
+        if sort_key(position) >= sort_key(to) {
+            return Lookup::UpToDate;
+        }
+        Lookup::Pieces {
+            pieces: self.after(position),
+            next: to,
+        }
+    }
+
+    /// Returns the pieces after `position`, which must be within the span.
+    fn after(&self, position: Position) -> Vec<Piece> {
+        let seen = self
+            .chunks
+            .partition_point(|chunk| sort_key(chunk.end()) <= sort_key(position));
+        self.chunks
+            .range(seen..)
+            .filter_map(|chunk| chunk.after(position))
+            .collect()
+    }
+
+    /// Returns the start position and item limit of the query that a reader at `position` makes for all readers.
+    pub(super) fn next_query(&self, position: Position) -> (Position, u32) {
+        (self.span.map_or(position, |(_, to)| to), self.items)
+    }
+
+    /// Appends the result of a query that started at `after`, and returns the pieces for the reader at `position`.
+    ///
+    /// Returns `None` if the reader must check again. If the result ends before the reader's position, the ring
+    /// restarts there. If an edit or redaction made the ring start after the reader's position, the reader must query
+    /// the state.
+    pub(super) fn extend(
+        &mut self,
+        after: Position,
+        written: EncodedChanges,
+        next: Position,
+        more: bool,
+        position: Position,
+    ) -> Option<(Vec<Piece>, Position)> {
+        let continues = self.span.is_some_and(|(_, to)| to == after);
+        if !continues || written.rewrites {
+            self.clear(after);
+        }
+        let (from, _) = self.span.unwrap_or((after, after));
+        self.items = written.items_next.unwrap_or(self.items);
+        self.bytes += written.chunks.iter().map(|chunk| chunk.bytes).sum::<usize>();
+        self.chunks.extend(written.chunks);
+        self.span = Some((from, next));
+        self.more = more;
+        let mine = (sort_key(from)..=sort_key(next)).contains(&sort_key(position));
+        let mine = mine.then(|| (self.after(position), next));
+        if sort_key(position) > sort_key(next) {
+            self.clear(position);
+            self.more = false;
+        }
+        while self.bytes > ROOM_BYTES_MAX
+            && self.chunks.len() > 1
+            && let Some(oldest) = self.chunks.pop_front()
+        {
+            self.bytes -= oldest.bytes;
+            self.span = Some((oldest.end(), next));
+        }
+        mine
+    }
+
+    /// Empties the ring and restarts it at `position`.
+    fn clear(&mut self, position: Position) {
+        self.chunks.clear();
+        self.bytes = 0;
+        self.span = Some((position, position));
+    }
+
+    /// Frees the cached chunks. Readers that are not at the ring's end must then query the state.
+    pub(super) fn evict(&mut self) {
+        if let Some((_, to)) = self.span {
+            self.clear(to);
+        }
+        self.chunks.shrink_to_fit();
+    }
+}
+
+#[cfg(test)]
+pub(super) mod testing {
+    use std::ops::RangeInclusive;
+
+    use quorate_state_machine::{Epoch, Event, EventBody, RoomId, SpaceId};
+
+    use super::*;
+
+    pub(in super::super) fn at(revision: u64) -> Position {
+        Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(revision))
+    }
+
+    pub(in super::super) fn change(position: Position) -> RoomChange {
+        let body = RoomChangeBody::Event(Event {
+            space: SpaceId::MAIN,
+            room: RoomId(1),
+            rev: position.revision,
+            body: EventBody::Room,
+        });
+        RoomChange { position, body }
+    }
+
+    /// Returns one change per revision.
+    pub(in super::super) fn room_changes(revisions: RangeInclusive<u64>) -> Vec<RoomChange> {
+        revisions.map(|revision| change(at(revision))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,247 @@
+//! Tracks a wait for a lock on the node that received the request. The wait itself is replicated, and the leader ends
+//! it. This module watches for the outcome, and abandons the wait if the client disconnects.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use quorate_state_machine::{
+    AbandonLock, Caller, Conditions, Envelope, GetWait, LockId, LockWait, Position, Revision, SpaceId, Topic, WaiterId,
+};
+
+use crate::app::App;
+use crate::auth::revocation::session_ended;
+use crate::http::dispatch::{deadline_with_slack, position_of};
+use crate::http::request::Call;
+use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
+use crate::streams::feed;
+
+/// The delay before retrying a failed read or write of a wait.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+/// How long the node keeps trying to abandon a wait. A new leader is normally elected much sooner. If all attempts
+/// fail, the wait ends at its deadline, and a lock granted in the meantime expires after its ttl.
+const ABANDON_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time-out of a single attempt to abandon a wait.
+const ABANDON_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
+/// The delay before abandoning a wait whose outcome was reported as unknown, if the request has an idempotency key. A
+/// retry with that key within this time takes over the wait.
+const KEY_GRACE: Duration = Duration::from_secs(2);
+
+/// How long after its deadline a forwarded request may still reach the log, for example because it was delayed in a
+/// buffer. A leader that stalls for longer than this loses its leadership.
+const IN_TRANSIT_MAX: Duration = Duration::from_secs(2);
+
+/// A request for a lock on this node. If it is dropped before the client has a response, because the connection closed,
+/// the wait is abandoned. This never affects a retry: a wait that was requested again with the same idempotency key
+/// cannot be abandoned.
+pub(crate) struct Waiter {
+    app: Arc<App>,
+    lock: String,
+    id: WaiterId,
+    request_id: String,
+    has_key: bool,
+    /// The revision at which the wait began, once it is known.
+    since: Option<Revision>,
+    /// The time until which the request may still reach the log.
+    in_transit_until: Instant,
+    /// Whether the client has no response yet.
+    is_waiting: bool,
+}
+
+impl Waiter {
+    pub(crate) fn new(call: &Call, lock: &str, has_key: bool, deadline: Instant) -> Self {
+        Self {
+            app: Arc::clone(&call.app),
+            lock: lock.to_owned(),
+            id: WaiterId(rand::random()),
+            request_id: call.request_id.clone(),
+            has_key,
+            since: None,
+            in_transit_until: deadline + IN_TRANSIT_MAX,
+            is_waiting: true,
+        }
+    }
+
+    pub(crate) fn id(&self) -> WaiterId {
+        self.id
+    }
+
+    /// Records the revision at which the wait began.
+    pub(crate) fn set_since(&mut self, since: Revision) {
+        self.since = Some(since);
+    }
+
+    /// Records that the client gets a definite response, so the wait need not be abandoned.
+    pub(crate) fn answered(mut self) {
+        self.is_waiting = false;
+    }
+
+    /// Records that the client is told that the outcome is unknown. Abandons the wait, after a grace period if the
+    /// request has an idempotency key.
+    pub(crate) fn outcome_unknown(mut self) {
+        self.is_waiting = false;
+        self.abandon_after(if self.has_key { KEY_GRACE } else { Duration::ZERO });
+    }
+
+    /// Records that the client is told that the node is shutting down.
+    ///
+    /// With an idempotency key, the client can continue on another node and keep its place in the queue, so the wait is
+    /// not abandoned. The leader eventually drops the remaining waiters of a node that is gone.
+    pub(crate) fn node_shutting_down(mut self) {
+        self.is_waiting = false;
+        if !self.has_key {
+            self.abandon_after(Duration::ZERO);
+        }
+    }
+
+    /// Abandons the wait after `grace`, in a separate task. Each request spawns at most one, and it ends within
+    /// seconds.
+    fn abandon_after(&self, grace: Duration) {
+        // If there is no runtime, the process is exiting.
+        let Ok(runtime) = tokio::runtime::Handle::try_current() else {
+            return;
+        };
+        let envelope = Envelope {
+            space: SpaceId::MAIN,
+            caller: Caller::Root,
+            request_id: self.request_id.clone(),
+            idempotency: None,
+            conditions: Conditions::default(),
+            command: AbandonLock {
+                lock: self.lock.clone(),
+                waiter: self.id,
+                since: self.since,
+            }
+            .into(),
+        };
+        // A request that is not known to be in the log may still arrive there later, over another connection. In that
+        // case abandon it a second time, once it can no longer be in transit.
+        let again_at = self.since.is_none().then_some(self.in_transit_until);
+        let app = Arc::clone(&self.app);
+        runtime.spawn(async move {
+            if !grace.is_zero() {
+                tokio::time::sleep(grace).await;
+            }
+            abandon(&app, envelope.clone()).await;
+            if let Some(until) = again_at {
+                tokio::time::sleep_until(until.into()).await;
+                abandon(&app, envelope).await;
+            }
+        });
+    }
+}
+
+impl Drop for Waiter {
+    fn drop(&mut self) {
+        if self.is_waiting {
+            self.abandon_after(Duration::ZERO);
+        }
+    }
+}
+
+/// Proposes the abandon command until it succeeds or times out. Retrying is safe, because abandoning a wait twice, or
+/// one that never existed, changes nothing.
+async fn abandon(app: &App, envelope: Envelope) {
+    let until = Instant::now() + ABANDON_TIMEOUT;
+    loop {
+        let options = WriteOptions {
+            deadline: until.min(Instant::now() + ABANDON_ATTEMPT_TIMEOUT),
+            redirect: false,
+        };
+        let proposed = app.replica.write(envelope.clone(), options);
+        let error = match tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed).await {
+            Ok(Ok(_)) => return,
+            // The leader drops the waiters of a node that is gone.
+            Ok(Err(ReplicaError::ShuttingDown)) => return,
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => "timed out".to_owned(),
+        };
+        if Instant::now() + RETRY_AFTER >= until {
+            let request_id = &envelope.request_id;
+            tracing::warn!(%error, request_id, "failed to abandon a wait for a lock");
+            return;
+        }
+        tokio::time::sleep(RETRY_AFTER).await;
+    }
+}
+
+/// How a wait ended.
+pub(crate) enum WaitEnd {
+    Decided {
+        wait: WaitOutcome,
+        /// The position of the state in which the outcome was read.
+        position: Position,
+    },
+    /// The outcome was not known by the deadline.
+    TimedOut,
+    ShuttingDown,
+    /// The session that made the request has ended.
+    Revoked,
+}
+
+pub(crate) enum WaitOutcome {
+    Granted {
+        token: u64,
+        /// The expiry time on the replicated clock.
+        expires_ms: u64,
+    },
+    NotGranted,
+}
+
+/// Watches a wait until it ends. The wait must exist in the state at `position`.
+pub(crate) async fn wait_for_outcome(
+    app: &Arc<App>,
+    caller: &Caller,
+    lock: LockId,
+    since: Revision,
+    position: Position,
+    deadline: Instant,
+) -> WaitEnd {
+    let mut shutdown = feed::shutdown(app);
+    let mut revoked = session_ended(app, caller);
+    let mut hints = app.replica.watch(Topic::Lock(lock));
+    loop {
+        // Reset the hint before the query. The query sees earlier changes, and later changes wake this task.
+        hints.mark_unchanged();
+        let options = ReadOptions {
+            deadline: deadline.min(Instant::now() + app.limits.request_timeout),
+            // A wait is granted or dropped by a single log entry, so a local read is enough once this node's state
+            // contains the wait.
+            level: Level::Local,
+            min_position: Some(position),
+        };
+        let answered = tokio::select! {
+            answered = app.replica.ask(Caller::Root, GetWait { lock, since }, options) => answered,
+            () = &mut shutdown => return WaitEnd::ShuttingDown,
+            () = &mut revoked => return WaitEnd::Revoked,
+            () = tokio::time::sleep_until(deadline.into()) => return WaitEnd::TimedOut,
+        };
+        let again = match answered {
+            Ok(answered) => {
+                let position = position_of(&answered);
+                let wait = match answered.answer {
+                    Ok(LockWait::Waiting) => None,
+                    Ok(LockWait::Granted { token, expires_ms }) => Some(WaitOutcome::Granted {
+                        token: token.0,
+                        expires_ms,
+                    }),
+                    Ok(LockWait::Over) => Some(WaitOutcome::NotGranted),
+                    // Not expected, because this query is never refused for root.
+                    Err(_) => return WaitEnd::TimedOut,
+                };
+                if let Some(wait) = wait {
+                    return WaitEnd::Decided { wait, position };
+                }
+                deadline
+            }
+            Err(ReplicaError::ShuttingDown) => return WaitEnd::ShuttingDown,
+            Err(ReplicaError::PositionExpired) => return WaitEnd::TimedOut,
+            Err(_) => deadline.min(Instant::now() + RETRY_AFTER),
+        };
+        tokio::select! {
+            hint = hints.changed() => if hint.is_err() { return WaitEnd::ShuttingDown },
+            () = tokio::time::sleep_until(again.into()) => if again >= deadline { return WaitEnd::TimedOut },
+            () = &mut shutdown => return WaitEnd::ShuttingDown,
+            () = &mut revoked => return WaitEnd::Revoked,
+        }
+    }
+}

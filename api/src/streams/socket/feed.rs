@@ -1,0 +1,142 @@
+//! The user feed that a client can follow over its WebSocket, alongside its requests.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use quorate_state_machine::{Position, WhoAmI};
+use tokio::time::Instant;
+
+use super::ROUTE;
+use super::session::SocketSession;
+use crate::admission::budget::Share;
+use crate::http::dispatch::position_of;
+use crate::http::problem::Problem;
+use crate::http::request::deadline_within;
+use crate::replica::{Level, ReadOptions};
+use crate::streams::feed::End;
+use crate::streams::user_feed::encode::{EncodedEvent, event_frame};
+use crate::streams::user_feed::problem;
+use crate::streams::user_feed::subscription::{Batch, NextBatch, Start, Subscription};
+use crate::sync::presence::find;
+
+/// A future that starts a feed or waits for its next events. It resolves to the frames to send.
+pub(super) type NextStep = BoxFuture<'static, FeedStep>;
+
+pub(super) struct FeedStep {
+    pub(super) frames: Vec<PendingFrame>,
+    /// The feed to continue with. `None` if it failed to start or has ended.
+    pub(super) feed: Option<ActiveFeed>,
+}
+
+/// A frame that is not yet sent, with its batch's share of the response budget if the batch is large.
+pub(super) type PendingFrame = (String, Option<Arc<Share>>);
+
+fn frames_of(batch: Batch) -> impl Iterator<Item = PendingFrame> {
+    let share = batch.share.map(Arc::new);
+    let events = batch.events.into_iter();
+    events.map(move |event| (event_frame(&event), share.clone()))
+}
+
+/// A running feed, with the id of the `follow` frame that requested it.
+pub(super) struct ActiveFeed {
+    id: String,
+    subscription: Subscription,
+}
+
+impl SocketSession {
+    /// Starts a feed for a `follow` request. The response frame is sent first, followed by the feed's events.
+    pub(super) fn begin_feed(
+        self: Arc<Self>,
+        id: String,
+        position: Option<Position>,
+        watches: Vec<String>,
+    ) -> NextStep {
+        async move {
+            match self.subscribe(position, watches).await {
+                Ok((began, subscription, missed)) => {
+                    let began = serde_json::json!({ "type": "following", "id": id, "position": began.to_string() });
+                    let frames = [(began.to_string(), None)].into_iter().chain(frames_of(missed));
+                    FeedStep {
+                        frames: frames.collect(),
+                        feed: Some(ActiveFeed { id, subscription }),
+                    }
+                }
+                Err(problem) => self.end_feed(id, problem),
+            }
+        }
+        .boxed()
+    }
+
+    pub(super) fn continue_feed(self: Arc<Self>, followed: ActiveFeed) -> NextStep {
+        async move {
+            let ActiveFeed { id, mut subscription } = followed;
+            let due = Instant::now() + self.app.limits.bookmark_interval;
+            match subscription.next_by(due).await {
+                Ok(NextBatch {
+                    batch,
+                    is_bookmark_due: is_due,
+                }) => {
+                    let mut frames: Vec<PendingFrame> = frames_of(batch).collect();
+                    if is_due && frames.is_empty() {
+                        frames.push((event_frame(&EncodedEvent::bookmark(subscription.position())), None));
+                    }
+                    let goes_on = Some(ActiveFeed { id, subscription });
+                    FeedStep { frames, feed: goes_on }
+                }
+                Err(End::Expired(state)) => FeedStep {
+                    frames: vec![(event_frame(&EncodedEvent::expired(state)), None)],
+                    feed: None,
+                },
+                Err(_) => {
+                    let problem = Problem::unauthenticated("the user or session no longer exists");
+                    self.end_feed(id, problem)
+                }
+            }
+        }
+        .boxed()
+    }
+
+    fn end_feed(&self, id: String, problem: Problem) -> FeedStep {
+        let answer = self.refusal(Some(id), problem, "follow", std::time::Instant::now());
+        let frame = serde_json::to_string(&answer).expect("a response holds only strings and numbers");
+        FeedStep {
+            frames: vec![(frame, None)],
+            feed: None,
+        }
+    }
+
+    async fn subscribe(
+        &self,
+        position: Option<Position>,
+        watches: Vec<String>,
+    ) -> Result<(Position, Subscription, Batch), Problem> {
+        let options = ReadOptions {
+            deadline: deadline_within(self.app.limits.request_timeout),
+            // A feed that resumes from a position needs no leader.
+            level: match position {
+                Some(_) => Level::Local,
+                None => Level::Linearizable,
+            },
+            min_position: position,
+        };
+        let answered = self.app.replica.ask(self.caller.clone(), WhoAmI, options).await;
+        let answered = answered.map_err(|error| Problem::from_replica(error, true, ROUTE))?;
+        let now = position_of(&answered);
+        let begins = position.unwrap_or(now);
+        let watches = find(&self.app, &self.caller, watches, options.deadline).await?;
+        let start = Start {
+            caller: self.caller.clone(),
+            user: answered.answer.map_err(Problem::refused)?.id,
+            position: begins,
+            at_least: now.revision,
+            listens: true,
+            watches,
+        };
+        let begun = Subscription::begin(Arc::clone(&self.app), start).await;
+        let (subscription, missed) = begun.map_err(|trouble| problem(trouble, ROUTE))?;
+        let mut missed = missed.unwrap_or_default();
+        missed.events.extend(subscription.presence_events());
+        Ok((begins, subscription, missed))
+    }
+}

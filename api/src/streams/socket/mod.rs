@@ -1,0 +1,154 @@
+//! Serves a client's WebSocket. Many requests can be in flight on one connection. Responses are sent as the requests
+//! finish, and each carries the id that the client gave its request.
+//!
+//! Each socket runs in a single task. Requests that arrive together are proposed together, and responses that are ready
+//! together are written together. When the number or size of the requests in progress reaches its limit, the node stops
+//! reading the socket. TCP backpressure then slows the client, so sending too fast causes no error. Requests have the
+//! same effects and refusals as over HTTP ([`session`], [`crate::http::sending`]).
+//!
+//! - `handshake`: the upgrade from HTTP.
+//! - `frame`: the parsing of requests.
+//! - `transport`: reading and writing frames, with time-outs.
+//! - `feed`: the events that a client follows alongside its requests.
+//! - `close_reason`: the reasons for closing a socket.
+
+mod close_reason;
+mod feed;
+mod frame;
+mod framing;
+mod handshake;
+mod session;
+mod transport;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::future::{BoxFuture, OptionFuture};
+use futures::stream::FuturesUnordered;
+use hyper::upgrade::OnUpgrade;
+use tokio::time::Instant;
+
+use crate::admission::concurrency::Permit;
+use crate::auth::revocation::session_ended;
+use crate::streams::feed::shutdown;
+use close_reason::CloseReason;
+use feed::{FeedStep, NextStep, PendingFrame};
+use session::Admitted;
+use transport::{Event, Transport};
+
+pub(crate) use handshake::{Handshake, check_origin, copy_subprotocol_token};
+pub(crate) use session::SocketSession;
+
+pub(crate) const ROUTE: &str = "/v1/ws";
+
+/// The limit for the bytes of requests in progress on one socket, as a multiple of the maximum body size. Without it,
+/// every request in flight could have the maximum size. The frame that crosses the limit is still read.
+const IN_FLIGHT_BODIES_MAX: usize = 2;
+
+impl SocketSession {
+    /// Serves the socket until it closes. `place` is the socket's permit under the node's limit on WebSockets.
+    pub(crate) async fn serve(self, upgrade: OnUpgrade, place: Permit, withdrawn: Option<BoxFuture<'static, ()>>) {
+        let _place = place;
+        let upgraded = match upgrade.await {
+            Ok(upgraded) => upgraded,
+            Err(error) => {
+                tracing::debug!(%error, request_id = self.request_id, "failed to upgrade a connection to a WebSocket");
+                return;
+            }
+        };
+        let (app, request_id) = (Arc::clone(&self.app), self.request_id.clone());
+        let mut line = Transport::new(Arc::clone(&app), self.rate_key.clone(), upgraded);
+        let end = Arc::new(self).run(&mut line, withdrawn).await;
+        tracing::debug!(request_id, ?end, "closing a WebSocket");
+        if let Some(label) = end.label() {
+            app.metrics.connections_cut.with_label_values(&[label]).inc();
+        }
+        if end == CloseReason::SlowConsumer {
+            app.metrics.slow_consumers.inc();
+        }
+        line.close(&end).await;
+    }
+
+    async fn run(self: Arc<Self>, line: &mut Transport, withdrawn: Option<BoxFuture<'static, ()>>) -> CloseReason {
+        let limits = &self.app.limits;
+        let bytes_max = IN_FLIGHT_BODIES_MAX * limits.body_bytes_max;
+        let mut bytes = 0;
+        let mut at_work = FuturesUnordered::new();
+        // `begins` is a feed that is starting. `news` is the current feed, which runs until the new one replaces it.
+        let mut begins: OptionFuture<NextStep> = None.into();
+        let mut is_beginning = false;
+        let mut news: OptionFuture<NextStep> = None.into();
+        let mut untold: VecDeque<PendingFrame> = VecDeque::new();
+        let mut shutdown = shutdown(&self.app);
+        let mut revoked = withdrawn.unwrap_or_else(|| session_ended(&self.app, &self.caller));
+        line.send_response(&self.hello());
+        let end = loop {
+            while line.has_capacity()
+                && let Some((frame, share)) = untold.pop_front()
+            {
+                line.send_text(frame, share);
+            }
+            let may_read = at_work.len() < limits.socket_in_flight_max && bytes < bytes_max;
+            tokio::select! {
+                biased;
+                () = &mut shutdown => break CloseReason::ShuttingDown,
+                () = &mut revoked => break CloseReason::Revoked,
+                // Queue finished responses first, then read available frames. When there are neither, `line.event`
+                // flushes the queued responses together.
+                Some(answered) = at_work.next(), if line.has_capacity() => {
+                    let session::FinishedRequest { answer, bytes: done } = answered;
+                    bytes -= done;
+                    line.send_response(&answer);
+                }
+                Some(FeedStep { frames, feed: goes_on }) = &mut begins => {
+                    untold.extend(frames);
+                    (begins, is_beginning) = (None.into(), false);
+                    if let Some(followed) = goes_on {
+                        news = Some(Arc::clone(&self).continue_feed(followed)).into();
+                    }
+                }
+                Some(FeedStep { frames, feed: goes_on }) = &mut news, if untold.is_empty() => {
+                    untold.extend(frames);
+                    news = goes_on.map(|followed| Arc::clone(&self).continue_feed(followed)).into();
+                }
+                event = line.next_event(may_read) => match event {
+                    Event::Text(text) => match self.admit(&text).await {
+                        Admitted::Work(work) => {
+                            bytes += work.bytes;
+                            at_work.push(Arc::clone(&self).perform(work));
+                        }
+                        Admitted::Answer(answer) => line.send_response(&answer),
+                        Admitted::Follow { id, .. } if is_beginning => line.send_response(&self.refuse_second_follow(id)),
+                        Admitted::Follow { id, position, watches } => {
+                            is_beginning = true;
+                            begins = Some(Arc::clone(&self).begin_feed(id, position, watches)).into();
+                        }
+                    },
+                    Event::Binary => line.send_response(&self.refuse_binary()),
+                    Event::Nothing => {}
+                    Event::End(end) => break end,
+                },
+            }
+        };
+        if !end.waits_for_responses() {
+            return end;
+        }
+        // Stop reading, but answer the requests in progress. Leave part of the grace period for the close frame.
+        let until = Instant::now() + drain_timeout(limits.shutdown_grace);
+        while !(at_work.is_empty() && line.is_flushed()) {
+            tokio::select! {
+                biased;
+                Some(answered) = at_work.next(), if line.has_capacity() => line.send_response(&answered.answer),
+                event = line.next_event(false) => if let Event::End(worse) = event { return worse },
+                () = tokio::time::sleep_until(until) => break,
+            }
+        }
+        end
+    }
+}
+
+fn drain_timeout(grace: Duration) -> Duration {
+    grace / 2
+}

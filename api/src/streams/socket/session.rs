@@ -1,0 +1,277 @@
+//! Handles the requests on one WebSocket. Each request passes the same limits in the same order as an HTTP request,
+//! runs through the same functions, and gets a response with its id.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures::FutureExt;
+use quorate_client::wire::socket::{Hello, SocketAnswer};
+use quorate_state_machine::apply::SendResponse;
+use quorate_state_machine::{Caller, Envelope, Position, SendMessages, SpaceId};
+use tokio::sync::SemaphorePermit;
+
+use super::ROUTE;
+use super::frame::{self, Frame, FrameRequest, RejectedFrame, SendRequest};
+use crate::admission::budget::{LARGE_BYTES, Share};
+use crate::admission::concurrency::{Class, Permit};
+use crate::admission::offload::block_in_place_if;
+use crate::admission::rate_key::RateKey;
+use crate::app::App;
+use crate::http::middleware::{self, AccessLog};
+use crate::http::problem::Problem;
+use crate::http::request::deadline_within;
+use crate::http::{body, sending};
+use crate::replica::WriteOptions;
+
+/// The caller of a WebSocket, and the socket's request id for logging.
+pub(crate) struct SocketSession {
+    pub(crate) app: Arc<App>,
+    pub(crate) caller: Caller,
+    /// The key for the rate limit. `None` for root.
+    pub(crate) rate_key: Option<RateKey>,
+    /// The key for the per-caller concurrency limit. `None` if the caller may use all permits.
+    pub(crate) limited_caller: Option<RateKey>,
+    /// The id of the HTTP request that opened this socket. The request ids of its frames start with it.
+    pub(crate) request_id: String,
+}
+
+/// The immediate result of admitting a frame.
+pub(super) enum Admitted {
+    Follow {
+        id: String,
+        position: Option<Position>,
+        /// The users whose presence events the client wants.
+        watches: Vec<String>,
+    },
+    Work(Box<InFlightRequest>),
+    Answer(Box<SocketAnswer>),
+}
+
+/// A request in progress, with the memory share and the permit that it holds.
+pub(super) struct InFlightRequest {
+    id: String,
+    method: &'static str,
+    envelope: Envelope,
+    options: WriteOptions,
+    started_at: Instant,
+    /// The size of the request's frame.
+    pub(super) bytes: usize,
+    _share: Share,
+    _permit: Permit,
+}
+
+/// The response to a finished request, with the size of the request's frame.
+pub(super) struct FinishedRequest {
+    pub(super) answer: SocketAnswer,
+    pub(super) bytes: usize,
+}
+
+/// The method label in logs and metrics for frames whose type is not known.
+const UNKNOWN_METHOD: &str = "other";
+
+impl SocketSession {
+    /// Returns the first frame for the client, with the node's status and the socket's limits.
+    pub(super) fn hello(&self) -> SocketAnswer {
+        let (status, limits) = (self.app.replica.status(), &self.app.limits);
+        SocketAnswer::Hello(Hello {
+            node: status.node,
+            leader: status.leader,
+            term: status.term,
+            in_flight_max: limits.socket_in_flight_max as u64,
+            frame_bytes_max: limits.body_bytes_max as u64,
+            ping_interval_ms: limits.socket_ping_interval.as_millis() as u64,
+        })
+    }
+
+    /// Admits a frame after checking the rate limit, the node's capacity and the frame's format.
+    pub(super) async fn admit(&self, text: &str) -> Admitted {
+        let (begun, is_large) = (Instant::now(), text.len() > LARGE_BYTES);
+        let prepared = self.prepare(text).await;
+        let admitted = block_in_place_if(is_large, || {
+            let (share, _turn) = prepared.map_err(|problem| RejectedFrame {
+                id: frame::id_of(text),
+                problem,
+            })?;
+            self.try_admit(text, share, begun)
+        });
+        admitted.unwrap_or_else(|RejectedFrame { id, problem }| {
+            let answer = self.refusal(id, problem, UNKNOWN_METHOD, begun);
+            Admitted::Answer(Box::new(answer))
+        })
+    }
+
+    /// Runs the checks that precede parsing. For a large frame, also takes a memory share and a processing permit.
+    async fn prepare(&self, text: &str) -> Result<(Share, Option<SemaphorePermit<'_>>), Problem> {
+        middleware::check_rate(&self.app, self.rate_key.as_ref())?;
+        self.app.concurrency.check_capacity(Class::Write)?;
+        let bytes = body::expanded_bytes(text.as_bytes(), &self.app.limits);
+        if bytes <= LARGE_BYTES {
+            return Ok((Share::default(), None));
+        }
+        let mut share = Share::large(self.rate_key.clone());
+        self.app.bodies.grow_expanded(&mut share, bytes, &self.app.limits)?;
+        Ok((
+            share,
+            self.app
+                .long_work
+                .acquire_for_body(text.len(), self.app.limits.request_timeout)
+                .await?,
+        ))
+    }
+
+    fn try_admit(&self, text: &str, mut share: Share, begun: Instant) -> Result<Admitted, RejectedFrame> {
+        let Frame { id, request: ask } = Frame::parse(text)?;
+        let send = match ask {
+            FrameRequest::Ping => return Ok(Admitted::Answer(Box::new(SocketAnswer::Pong { id }))),
+            FrameRequest::Follow(position, watches) => return Ok(Admitted::Follow { id, position, watches }),
+            FrameRequest::Send(send) => send,
+        };
+        let room = (self.app.bodies.grow(&mut share, text.len())).and_then(|()| {
+            self.app
+                .concurrency
+                .try_acquire(Class::Write, self.limited_caller.as_ref())
+        });
+        let place = match room {
+            Ok(place) => place,
+            Err(problem) => return Err(RejectedFrame { id: Some(id), problem }),
+        };
+        let SendRequest {
+            command,
+            conditions,
+            idempotency,
+            timeout,
+        } = *send;
+        let method = match command.batch {
+            true => "send_batch",
+            false => "send",
+        };
+        Ok(Admitted::Work(Box::new(InFlightRequest {
+            method,
+            envelope: Envelope {
+                space: SpaceId::MAIN,
+                caller: self.caller.clone(),
+                request_id: self.request_id_of(Some(&id)),
+                idempotency,
+                conditions,
+                command: command.into(),
+            },
+            id,
+            options: WriteOptions {
+                deadline: deadline_within(timeout.unwrap_or(self.app.limits.request_timeout)),
+                redirect: false,
+            },
+            started_at: begun,
+            bytes: text.len(),
+            _share: share,
+            _permit: place,
+        })))
+    }
+
+    /// Refuses a `follow` frame while another feed is still starting.
+    pub(super) fn refuse_second_follow(&self, id: String) -> SocketAnswer {
+        let problem = Problem::bad_request("wait for the response to the previous follow frame");
+        self.refusal(Some(id), problem, "follow", Instant::now())
+    }
+
+    /// Refuses a binary frame.
+    pub(super) fn refuse_binary(&self) -> SocketAnswer {
+        let problem = Problem::bad_request("binary frames are not supported: send JSON in a text frame");
+        self.refusal(None, problem, UNKNOWN_METHOD, Instant::now())
+    }
+
+    /// Proposes the command and returns the response. A panic fails only this request, not the others on the socket.
+    pub(super) async fn perform(self: Arc<Self>, work: Box<InFlightRequest>) -> FinishedRequest {
+        let InFlightRequest {
+            id,
+            method,
+            envelope,
+            options,
+            started_at: begun,
+            bytes,
+            _share,
+            _permit: _place,
+        } = *work;
+        let performed = AssertUnwindSafe(self.propose(&id, envelope, options))
+            .catch_unwind()
+            .await;
+        let answer = performed.unwrap_or_else(|_panic| {
+            Err(Problem::internal(
+                "the request failed because of a bug in this node",
+                true,
+            ))
+        });
+        let answer = match answer {
+            Ok(answer) => {
+                self.log_access(Some(&id), method, 201, begun);
+                answer
+            }
+            Err(problem) => self.refusal(Some(id), problem, method, begun),
+        };
+        FinishedRequest { answer, bytes }
+    }
+
+    async fn propose(&self, id: &str, envelope: Envelope, options: WriteOptions) -> Result<SocketAnswer, Problem> {
+        let committed = self.app.propose(envelope, options, ROUTE).await?;
+        let committed = committed.into_typed::<SendMessages>()?;
+        let (id, position) = (id.to_owned(), committed.position.to_string());
+        let replayed = committed.replayed;
+        Ok(match &committed.result {
+            SendResponse::One(sent) => SocketAnswer::Sent {
+                id,
+                sent: sending::render_sent(sent),
+                position,
+                replayed,
+            },
+            SendResponse::Batch(sent) => SocketAnswer::SentBatch {
+                id,
+                sent: sending::render_sent_batch(sent),
+                position,
+                replayed,
+            },
+        })
+    }
+
+    pub(super) fn refusal(
+        &self,
+        id: Option<String>,
+        problem: Problem,
+        method: &'static str,
+        begun: Instant,
+    ) -> SocketAnswer {
+        let said = problem.into_socket_error(&self.request_id_of(id.as_deref()));
+        self.log_access(id.as_deref(), method, said.problem.problem.status, begun);
+        SocketAnswer::Error {
+            id,
+            problem: said.problem,
+            position: said.position,
+            replayed: said.replayed,
+        }
+    }
+
+    fn request_id_of(&self, id: Option<&str>) -> String {
+        match id {
+            Some(id) => format!("{}/{id}", self.request_id),
+            None => self.request_id.clone(),
+        }
+    }
+
+    fn log_access(&self, id: Option<&str>, method: &'static str, status: u16, begun: Instant) {
+        let noted = AccessLog {
+            route: ROUTE,
+            method,
+            status,
+            took: begun.elapsed(),
+        };
+        let caller = match &self.caller {
+            Caller::Root => "root",
+            Caller::User(user) => user,
+            Caller::Session(_) => "(token)",
+        };
+        noted.record(
+            &self.app,
+            format_args!("{}/{}", self.request_id, id.unwrap_or("-")),
+            caller,
+        );
+    }
+}

@@ -1,0 +1,344 @@
+//! One reader of a user feed. It first catches up on missed events and then receives live ones.
+//!
+//! A small step runs immediately. A large step waits for a permit, runs off the worker threads, and holds a share of
+//! the response budget.
+
+use std::sync::Arc;
+
+use quorate_state_machine::{Caller, Code, Position, Revision, UserId};
+use tokio::sync::mpsc::error::TryRecvError;
+use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::encode::{EncodedEvent, bytes_of, encode};
+use super::index::{EventBatch, EventReceiver};
+use super::{CatchUp, FeedError, Listen, RETRY_AFTER, Reader};
+use crate::admission::budget::{Events, LARGE_BYTES, Share};
+use crate::admission::offload::run_blocking;
+use crate::admission::rate_key::RateKey;
+use crate::app::App;
+use crate::replica::ReplicaError;
+use crate::streams::feed::End;
+use crate::sync::presence::Watch;
+
+pub(crate) struct Subscription {
+    pub(super) app: Arc<App>,
+    pub(super) caller: Caller,
+    user: UserId,
+    /// The position up to which all events were returned.
+    position: Position,
+    /// Whether the last step of catching up left more events to read.
+    is_behind: bool,
+    /// The queue of live events. `None` if the reader must catch up first.
+    receiver: Option<EventReceiver>,
+    /// The running large step. It is a task, so that a reader that is busy elsewhere does not hold up a permit.
+    large_step: Option<AbortOnDropHandle<Result<Missed, FeedError>>>,
+    /// Whether the reader waits for live events after catching up.
+    listens: bool,
+    /// Whether the last drain emptied the queue.
+    is_drained: bool,
+    watch: Option<Watch>,
+    /// Whether it counts as an open feed, which suppresses push notifications.
+    is_open: bool,
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        if self.is_open {
+            self.app.push.feeds.close(self.user, self.position.revision);
+        }
+    }
+}
+
+/// The maximum bytes taken from the queue at once.
+const DRAIN_BYTES_MAX: usize = 256 << 10;
+
+/// The parameters of a new subscription.
+pub(crate) struct Start {
+    pub(crate) caller: Caller,
+    pub(crate) user: UserId,
+    pub(crate) position: Position,
+    /// A revision that the first step must include.
+    pub(crate) at_least: Revision,
+    /// Whether the reader waits for live events after catching up.
+    pub(crate) listens: bool,
+    /// The ids and names of the users whose presence the reader watches.
+    pub(crate) watches: Vec<(UserId, String)>,
+}
+
+/// The events of one step.
+#[derive(Default)]
+pub(crate) struct Batch {
+    pub(crate) events: Vec<EncodedEvent>,
+    /// The budget share of a large step. It must be held until the events are written to the connection.
+    pub(crate) share: Option<Share>,
+}
+
+/// One step of catching up.
+struct Missed {
+    batch: Batch,
+    next: Position,
+    more: bool,
+    receiver: Option<EventReceiver>,
+}
+
+impl Missed {
+    fn of(CatchUp { page, receiver: ear }: CatchUp) -> Self {
+        let events = page.news.into_iter().filter_map(encode).collect();
+        Self {
+            batch: Batch { events, share: None },
+            next: page.next,
+            more: page.more,
+            receiver: ear,
+        }
+    }
+}
+
+/// The result of `next_by`.
+pub(crate) struct NextBatch {
+    pub(crate) batch: Batch,
+    /// Whether a bookmark is due.
+    pub(crate) is_bookmark_due: bool,
+}
+
+impl Subscription {
+    /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is large; the next
+    /// step then reads it.
+    pub(crate) async fn begin(app: Arc<App>, start: Start) -> Result<(Self, Option<Batch>), FeedError> {
+        let Start {
+            caller,
+            user,
+            position,
+            at_least,
+            listens,
+            watches,
+        } = start;
+        let watch = (!watches.is_empty()).then(|| app.presence.watch(user, watches));
+        let mut this = Self {
+            app,
+            caller,
+            user,
+            position,
+            is_behind: true,
+            receiver: None,
+            large_step: None,
+            listens,
+            is_drained: false,
+            watch,
+            is_open: false,
+        };
+        let missed = this.small_step(at_least).await?;
+        if listens {
+            this.app.announce_presence(user, None);
+            this.app.push.feeds.open(user);
+            this.is_open = true;
+        }
+        Ok((this, missed))
+    }
+
+    /// Returns the current presence of the watched users as events.
+    pub(crate) fn presence_events(&self) -> Vec<EncodedEvent> {
+        let present = self.watch.as_ref().map(Watch::current).unwrap_or_default();
+        present.into_iter().map(|change| change.encode(self.position)).collect()
+    }
+
+    pub(crate) fn position(&self) -> Position {
+        self.position
+    }
+
+    pub(crate) fn is_behind(&self) -> bool {
+        self.is_behind
+    }
+
+    /// Waits for the next batch, which may be empty. Cancel safe.
+    pub(crate) async fn next(&mut self) -> Result<Batch, End> {
+        let Some(ear) = &mut self.receiver else {
+            return match self.catch_up().await {
+                Ok(mut missed) => {
+                    // The reader got no presence events while it was catching up.
+                    if self.receiver.is_some() {
+                        missed.events.extend(self.presence_events());
+                    }
+                    Ok(missed)
+                }
+                Err(
+                    FeedError::Full
+                    | FeedError::Replica(
+                        ReplicaError::NotReady(_) | ReplicaError::NoLeader | ReplicaError::Overloaded(_),
+                    ),
+                ) => {
+                    tokio::time::sleep(RETRY_AFTER).await;
+                    Ok(Batch::default())
+                }
+                Err(FeedError::Refused(rejection, state)) if rejection.code == Code::PositionExpired => {
+                    Err(End::Expired(state))
+                }
+                // The user was deleted, or the node is shutting down.
+                Err(_) => Err(End::Silent),
+            };
+        };
+        match ear.recv().await {
+            Some(first) => Ok(self.recv_batch(Some(first))),
+            // The reader has fallen behind, or the index was dropped.
+            None => {
+                self.receiver = None;
+                Ok(Batch::default())
+            }
+        }
+    }
+
+    /// Like `next`, but returns at `due` at the latest, so that a bookmark can be sent.
+    pub(crate) async fn next_by(&mut self, due: Instant) -> Result<NextBatch, End> {
+        tokio::select! {
+            batch = self.next() => return Ok(NextBatch { batch: batch?, is_bookmark_due: false }),
+            () = tokio::time::sleep_until(due) => {}
+        }
+        // Read the position first, so that draining the queue covers it.
+        let told = super::emitted_position(&self.app).await;
+        let batch = self.recv_batch(None);
+        if let Some(told) = told
+            && self.is_drained
+            && told.revision > self.position.revision
+        {
+            self.position = told;
+        }
+        Ok(NextBatch {
+            batch,
+            is_bookmark_due: true,
+        })
+    }
+
+    async fn catch_up(&mut self) -> Result<Batch, FeedError> {
+        if self.large_step.is_none()
+            && let Some(batch) = self.small_step(Revision(0)).await?
+        {
+            return Ok(batch);
+        }
+        self.large_step().await
+    }
+
+    /// Catches up by a small step. Returns `None` if the step is large or the budget has no space for it.
+    async fn small_step(&mut self, at_least: Revision) -> Result<Option<Batch>, FeedError> {
+        let reader = Reader {
+            caller: &self.caller,
+            user: self.user,
+            at_least,
+        };
+        let caught = super::catch_up(&self.app, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
+        let mut missed = caught.map(Missed::of);
+        missed.take_if(|missed| !self.reserve(&mut missed.batch));
+        Ok(missed.map(|missed| self.take(missed)))
+    }
+
+    /// Catches up by a large step, after waiting for a permit and for budget. If cancelled, the step keeps its place in
+    /// the queue.
+    pub(crate) async fn large_step(&mut self) -> Result<Batch, FeedError> {
+        let (app, caller) = (Arc::clone(&self.app), self.caller.clone());
+        let (user, position, stays) = (self.user, self.position, self.listen_mode());
+        let step = async move {
+            let (rate_key, at_least) = (Some(RateKey::User(user)), Revision(0));
+            let reader = Reader {
+                caller: &caller,
+                user,
+                at_least,
+            };
+            // Wait for the index first, so that no permit is held while it is rebuilt.
+            let deadline = std::time::Instant::now() + app.limits.request_timeout;
+            drop(super::lock_index_for(&app, &reader, deadline).await?);
+            let _turn = app.long_work.acquire_for_backlog(&rate_key, &app.responses).await;
+            // No limit is needed here, because the state machine ends a page at 256 KiB.
+            let read = async {
+                let caught = super::catch_up(&app, &reader, position, stays, usize::MAX).await;
+                caught.map(|caught| Missed::of(caught.expect("the query has no byte limit")))
+            };
+            let mut missed = run_blocking(read).await?;
+            missed.batch.share = Some(app.responses.hold(&rate_key, bytes_of(&missed.batch.events)));
+            Ok(missed)
+        };
+        let step = self
+            .large_step
+            .get_or_insert_with(|| AbortOnDropHandle::new(tokio::spawn(step)));
+        let ended = step.await;
+        self.large_step = None;
+        let missed = ended.map_err(|_| ReplicaError::ShuttingDown)??;
+        Ok(self.take(missed))
+    }
+
+    fn listen_mode(&self) -> Listen {
+        match (self.listens, self.is_behind) {
+            (false, _) => Listen::Never,
+            (true, true) => Listen::WhenNear,
+            (true, false) => Listen::Immediately,
+        }
+    }
+
+    fn take(&mut self, missed: Missed) -> Batch {
+        (self.position, self.is_behind, self.receiver) = (missed.next, missed.more, missed.receiver);
+        missed.batch
+    }
+
+    /// Reserves a budget share if the batch is large. Returns `false` if there is no space.
+    fn reserve(&self, batch: &mut Batch) -> bool {
+        let bytes = bytes_of(&batch.events);
+        if bytes <= LARGE_BYTES {
+            return true;
+        }
+        let caller = Some(RateKey::User(self.user));
+        batch.share = self.app.responses.try_hold(&caller, bytes, Events::Own);
+        batch.share.is_some()
+    }
+
+    /// Takes the next batch from the queue, skipping events that the reader already got while catching up.
+    fn recv_batch(&mut self, first: Option<EventBatch>) -> Batch {
+        let before = self.position;
+        let events = self.drain(first);
+        let mut batch = Batch { events, share: None };
+        if self.reserve(&mut batch) {
+            return batch;
+        }
+        // Drop the events. They are read from the state again when the budget has space.
+        (self.position, self.receiver, self.is_drained) = (before, None, false);
+        Batch::default()
+    }
+
+    fn drain(&mut self, first: Option<EventBatch>) -> Vec<EncodedEvent> {
+        let (mut events, mut bytes) = (Vec::new(), 0);
+        let mut told = first;
+        self.is_drained = false;
+        loop {
+            let in_passing = told.as_ref().is_some_and(|told| told.is_ephemeral);
+            for event in told.iter().flat_map(|told| told.events.iter()) {
+                if in_passing {
+                    events.push(EncodedEvent {
+                        position: self.position,
+                        ..event.clone()
+                    });
+                    continue;
+                }
+                let (here, there) = (self.position, event.position);
+                let is_rest = there.revision == here.revision && here.index != Position::WHOLE;
+                if there.revision > here.revision || is_rest {
+                    self.position = there;
+                    bytes += event.data.len();
+                    events.push(event.clone());
+                }
+            }
+            if bytes >= DRAIN_BYTES_MAX {
+                break;
+            }
+            told = match self.receiver.as_mut().map(EventReceiver::try_recv) {
+                Some(Ok(next)) => Some(next),
+                Some(Err(TryRecvError::Empty)) => {
+                    self.is_drained = true;
+                    break;
+                }
+                // The queue is closed, so later events must be read from the state.
+                Some(Err(TryRecvError::Disconnected)) | None => {
+                    self.receiver = None;
+                    break;
+                }
+            };
+        }
+        events
+    }
+}

@@ -1,0 +1,3 @@
+//! What connected users learn as it happens.
+
+pub(crate) mod presence;

@@ -1,0 +1,246 @@
+//! The fixture for the table tests: a state with the data needed to cause every refusal.
+
+use std::sync::Arc;
+
+use quorate_api::{Accounts, ApiConfig};
+use quorate_state_machine::consumers::{Queue, Runner, TakeDeliveries};
+use quorate_state_machine::{Command, CreateUser};
+use serde_json::{Value, json};
+use tokio::sync::OnceCell;
+
+use crate::harness::Node;
+use crate::identities;
+use crate::memory::MemoryReplica;
+
+/// An idempotency key that every caller has already used for a different request.
+pub(super) const USED_KEY: &str = "used";
+const PASSWORD: &str = "correct horse";
+/// The hash of `PASSWORD`, with the cheapest parameters because every test builds its own fixture.
+const HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$W9UGSyuuALSNXWQv7xv1Xg$DRt+Gkli4ulZqkQYznsCsznnfS4n0zoWKG0kqp7ffSM";
+
+static WORLD: OnceCell<Fixture> = OnceCell::const_new();
+
+pub(super) struct Fixture {
+    replica: Arc<MemoryReplica>,
+    /// The token of ann's session.
+    pub(super) session: String,
+    pub(super) session_number: u64,
+    /// A password reset token for ann.
+    pub(super) password_token: String,
+    /// The token of an expired session.
+    pub(super) expired_session: String,
+    /// Ann's fencing token for the lock `held`.
+    pub(super) held_token: u64,
+    /// Ann's fencing token for the lock `late`, which has expired.
+    pub(super) late_token: u64,
+    /// The number of a report.
+    pub(super) report: u64,
+    /// The id of a text file that ann uploaded and nothing refers to.
+    pub(super) file: String,
+    /// The id of a pending delivery of the hook `crm`.
+    pub(super) delivery: String,
+}
+
+/// Returns the fixture that all tests of a process share. Tests only read or copy it.
+pub(super) async fn fixture() -> &'static Fixture {
+    WORLD.get_or_init(Fixture::build).await
+}
+
+impl Fixture {
+    /// Returns a node with its own copy of the state.
+    pub(super) fn node(&self, mut config: ApiConfig) -> Node {
+        config.accounts.issuers = vec![identities::issuer()];
+        Node::with_replica(self.replica.fork(), config)
+    }
+
+    async fn build() -> Self {
+        let node = Node::new();
+        node.replica.apply_as_root([Command::CreateUser(CreateUser {
+            user: "ann".to_owned(),
+            display_name: None,
+            email: None,
+            password_hash: Some(HASH.to_owned()),
+            attributes: None,
+        })]);
+        let long = json!({"a": "x".repeat(16_000)});
+        for body in [
+            json!({"user": "bob"}),
+            json!({"user": "eve"}),
+            json!({"user": "chief"}),
+            json!({"user": "mallory"}),
+            json!({"user": "bot"}),
+            json!({"user": "full", "attributes": long}),
+        ] {
+            node.post("/v1/users", body).await.expect(201);
+        }
+        let role = json!({"role": "admin"});
+        send_ok(&node, "", "PATCH", "/v1/users/chief", role).await;
+        // `hall` and `full` are public. `den` is ann's group with bob as a member, and `pair` is their direct room. Eve
+        // is not a member of any room.
+        for (who, body) in [
+            ("", json!({"room": "hall", "kind": "public"})),
+            ("", json!({"room": "full", "kind": "public", "attributes": long})),
+            ("ann", json!({"room": "den", "kind": "group", "members": ["bob"]})),
+            ("ann", json!({"room": "pair", "kind": "direct", "members": ["bob"]})),
+        ] {
+            send_ok(&node, who, "POST", "/v1/rooms", body).await;
+        }
+        // `hall` gets three messages: one that is edited below, one that is redacted, and one from bob.
+        for (who, room, body) in [
+            ("ann", "hall", json!({"text": "hello", "client_id": "c1"})),
+            ("ann", "hall", json!({"text": "secret"})),
+            ("bob", "hall", json!({"text": "hi"})),
+            ("ann", "den", json!({"text": "hello"})),
+            ("bob", "den", json!({"text": "in a thread", "thread": 1})),
+        ] {
+            send_ok(&node, who, "POST", &format!("/v1/rooms/{room}/messages"), body).await;
+        }
+        let edit = json!({"text": "hello, all"});
+        send_ok(&node, "ann", "PATCH", "/v1/rooms/hall/messages/1", edit).await;
+        send_ok(&node, "ann", "DELETE", "/v1/rooms/hall/messages/2", Value::Null).await;
+
+        // Mallory is banned from `hall` and `den`, the user `full` is invited to `den`, and bob has blocked eve.
+        for room in ["hall", "den"] {
+            let ban = format!("/v1/rooms/{room}/bans/mallory");
+            send_ok(&node, "", "PUT", &ban, Value::Null).await;
+        }
+        send_ok(&node, "ann", "PUT", "/v1/rooms/den/invitations/full", Value::Null).await;
+        send_ok(&node, "bob", "PUT", "/v1/me/blocked/eve", Value::Null).await;
+        let reason = json!({"reason": "rude"});
+        send_ok(&node, "ann", "POST", "/v1/rooms/hall/messages/3/reports", reason).await;
+        let reports = send_ok(&node, "", "GET", "/v1/reports", Value::Null).await;
+        let report = reports["reports"][0]["report"].as_u64().unwrap();
+
+        let file = send_ok(&node, "ann", "POST", "/v1/files", json!("tea")).await;
+        let held = acquire(&node, "held", 3_600_000).await;
+        let late = acquire(&node, "late", 100).await;
+        let free = acquire(&node, "free", 1000).await;
+        let release = format!("/v1/locks/free?token={free}");
+        send_ok(&node, "ann", "DELETE", &release, Value::Null).await;
+
+        let delivery = set_up_bus(&node).await;
+
+        let theme = json!({"value": {"dark": true}});
+        send_ok(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
+        // Fill the quota of the user `full`: 16 values of 64 KiB, including the quotation marks.
+        let value = json!({"value": "x".repeat((64 << 10) - 2)});
+        for key in 0..16 {
+            send_ok(&node, "full", "PUT", &format!("/v1/me/data/{key}"), value.clone()).await;
+        }
+
+        // These nodes send no notifications.
+        let hook = json!({"url": "https://hook.invalid/a"});
+        send_ok(&node, "ann", "PUT", "/v1/me/devices/phone/push", hook.clone()).await;
+        for device in 0..20 {
+            send_ok(
+                &node,
+                "full",
+                "PUT",
+                &format!("/v1/me/devices/{device}/push"),
+                hook.clone(),
+            )
+            .await;
+        }
+        send_ok(&node, "ann", "GET", "/v1/push/key", Value::Null).await;
+
+        for user in ["ann", "chief"] {
+            let identity = json!({"issuer": identities::ISSUER, "subject": user});
+            send_ok(&node, "", "POST", &format!("/v1/users/{user}/identities"), identity).await;
+        }
+        let reset = send_ok(&node, "", "POST", "/v1/users/ann/password-reset", Value::Null).await;
+        let password_token = reset["token"].as_str().unwrap().to_owned();
+        let (session, session_number) = sign_in(&node).await;
+        let accounts = Accounts {
+            session_ttl_ms: 1000,
+            ..Accounts::default()
+        };
+        let config = ApiConfig {
+            accounts,
+            ..ApiConfig::default()
+        };
+        let (ended, _) = sign_in(&Node::with_replica(node.replica.clone(), config)).await;
+        node.replica.advance(1000);
+
+        for who in ["", "ann", "bob", "eve", "full", "chief", "mallory", "bot"] {
+            let mut headers = vec![("idempotency-key", USED_KEY)];
+            headers.extend((!who.is_empty()).then_some(("x-quorate-user", who)));
+            let asked = node.send_empty("DELETE", "/v1/users/nobody-else", &headers).await;
+            asked.problem(404, "not_found");
+        }
+        Self {
+            replica: node.replica,
+            session,
+            session_number,
+            password_token,
+            expired_session: ended,
+            held_token: held,
+            late_token: late,
+            report,
+            delivery,
+            file: file["id"].as_str().unwrap().to_owned(),
+        }
+    }
+}
+
+/// Sets up the bus, with `bot` as a service that is banned from the room `full`. Returns the id of a pending hook
+/// delivery, which these nodes never send.
+async fn set_up_bus(node: &Node) -> String {
+    send_ok(node, "", "PATCH", "/v1/users/bot", json!({"role": "service"})).await;
+    let instance = json!({"address": "a.invalid:80", "ttl_ms": 3_600_000});
+    for (who, path, body) in [
+        ("", "/v1/consumers/mailer", json!({})),
+        ("", "/v1/hooks/crm", json!({"url": "https://hook.invalid/a"})),
+        ("", "/v1/rooms/full/bans/bot", Value::Null),
+        (
+            "ann",
+            "/v1/elections/billing/candidates/a",
+            json!({"ttl_ms": 3_600_000}),
+        ),
+        ("bot", "/v1/services/orders/a", instance),
+        ("bot", "/v1/records/stock/tea", json!({"value": 12})),
+    ] {
+        send_ok(node, who, "PUT", path, body).await;
+    }
+    send_ok(node, "ann", "POST", "/v1/rooms/den/incoming", json!({"name": "builds"})).await;
+    node.replica.apply_as_root([Command::TakeDeliveries(TakeDeliveries {
+        queue: Queue::hook("crm"),
+        max: 1,
+        taker: 1,
+        runner: Some(Runner { term: 1, run: 1 }),
+    })]);
+    let pending = send_ok(node, "", "GET", "/v1/hooks/crm/deliveries", Value::Null).await;
+    pending["deliveries"][0]["id"].as_str().unwrap().to_owned()
+}
+
+pub(super) async fn send_ok(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {
+    let who: Vec<_> = (!who.is_empty())
+        .then_some(("x-quorate-user", who))
+        .into_iter()
+        .collect();
+    let body = if body.is_null() {
+        String::new()
+    } else {
+        body.to_string()
+    };
+    let reply = node.send(method, path, &who, body).await;
+    assert!(reply.status.is_success(), "{method} {path}: {reply:?}");
+    if reply.body.is_empty() {
+        Value::Null
+    } else {
+        reply.json()
+    }
+}
+
+async fn acquire(node: &Node, lock: &str, ttl_ms: u64) -> u64 {
+    let body = json!({"owner": "ann's laptop", "ttl_ms": ttl_ms});
+    let granted = send_ok(node, "ann", "PUT", &format!("/v1/locks/{lock}"), body).await;
+    granted["token"].as_u64().unwrap()
+}
+
+/// Signs in as ann. Returns the token and the session's number.
+async fn sign_in(node: &Node) -> (String, u64) {
+    let body = json!({"user": "ann", "password": PASSWORD});
+    let session = send_ok(node, "", "POST", "/v1/sessions", body).await;
+    let token = session["token"].as_str().unwrap().to_owned();
+    (token, session["session"].as_u64().unwrap())
+}

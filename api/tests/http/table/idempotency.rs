@@ -1,0 +1,83 @@
+//! Tests refusals under an idempotency key. If the state machine decided the refusal, it stores the result and changes
+//! nothing else. Earlier refusals are not stored.
+
+use quorate_api::ApiConfig;
+use quorate_state_machine::keys::{Key, at};
+use quorate_state_machine::query::progress;
+use quorate_state_machine::{MemoryView, SpaceId};
+
+use super::case::{Case, parse};
+use super::fixture::fixture;
+use super::route::{Route, routes};
+use super::runner::CaseRunner;
+use super::{check, unchanged};
+use crate::contract;
+
+const KEY: &str = "refused";
+
+/// Asserts that the only change to the state is the new idempotency record.
+fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
+    let mut added = Vec::new();
+    let old: std::collections::BTreeMap<&[u8], &[u8]> = before.iter().collect();
+    for (key, value) in after.iter() {
+        let (_, row_key) = Key::decode(key).unwrap();
+        match (old.get(key), row_key) {
+            // The system row holds the number of records and their earliest expiry, so it changes. Its other fields are
+            // compared below.
+            (_, Key::System(_)) => {}
+            (Some(old), row_key) => assert_eq!(*old, value, "{case}: {row_key:?} has changed"),
+            (None, Key::Dedup(at::Dedup { key, .. })) => added.push(("record", key)),
+            (None, Key::DedupExpiry(at::DedupExpiry { key, .. })) => added.push(("expiry", key)),
+            (None, row_key) => panic!("{case}: {row_key:?} is new"),
+        }
+    }
+    assert_eq!(added, [("record", KEY), ("expiry", KEY)], "{case}");
+    assert_eq!(
+        after.iter().count(),
+        before.iter().count() + 2,
+        "{case}: a row was deleted"
+    );
+    let standing = |state: &MemoryView| progress(state, SpaceId::MAIN).unwrap();
+    assert_eq!(standing(after), standing(before), "{case}");
+}
+
+#[tokio::test]
+async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
+    let world = fixture().await;
+    let bench = CaseRunner::new(world);
+    let document = contract::document().await;
+    let routes = routes(world).await;
+    let (mut decided, mut others) = (0, 0);
+    for mut case in parse(include_str!("rows.txt"), true, world) {
+        let (pattern, _) = contract::route_of(document, &case.request.target).unwrap();
+        let is_its = |route: &&Route| route.pattern == pattern && route.method == case.request.method;
+        let route = routes.iter().find(is_its).unwrap();
+        if route.is_read() {
+            continue;
+        }
+        case.request = case.request.header("idempotency-key", KEY);
+        // Malformed and unauthenticated requests are refused before the key is looked up.
+        if !route.takes_keys() || matches!(case.status, 400 | 401 | 413) {
+            others += 1;
+            for _ in 0..2 {
+                bench.assert_refuses(&case).await;
+            }
+            continue;
+        }
+        decided += 1;
+        let node = world.node(ApiConfig::default());
+        let before = node.replica.state();
+        let reply = node.call(case.request.to_request(false)).await;
+        let once = node.replica.state();
+        only_the_record(&before, &once, &case);
+        check(&case, &node, &reply);
+
+        let mut again = node.call(case.request.to_request(false)).await;
+        unchanged(&case, &once, &node.replica.state());
+        let replayed = again.headers.remove("idempotency-replayed");
+        assert_eq!(replayed.expect("the second response is a replay"), "true", "{case}");
+        assert_eq!(again.body, reply.body, "{case}");
+        check(&case, &node, &again);
+    }
+    assert!(decided > 50 && others > 50, "{decided} and {others}");
+}
