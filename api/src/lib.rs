@@ -1,8 +1,9 @@
-//! Quorate's HTTP API: routes, limits, errors and streams, as specified in docs/API.md.
+//! Quorate's HTTP API: routes, errors and streams, as specified in docs/API.md.
 //!
 //! This crate depends on neither openraft nor RocksDB and contains no chat rules. `quorate-state-machine` checks
-//! permissions when it applies an entry, and is reached only through [`replica::Replica`]. This crate decides whether a
-//! request is well-formed, whether the node has capacity for it, and how the response is encoded.
+//! permissions when it applies an entry. `quorate-service` holds what all protocols share: accounts, limits, the audit,
+//! files and the way to the cluster. This crate decides whether a request is well-formed and how the response is
+//! encoded.
 //!
 //! Read the modules in this order:
 //!
@@ -14,38 +15,26 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-pub mod address;
-mod admission;
 mod app;
-mod audit;
-mod auth;
 mod bus;
-pub mod config;
-pub mod files;
 mod http;
-mod metrics;
-pub mod names;
 mod openapi;
-mod outgoing;
-mod push;
 mod released;
 mod render;
-pub mod replica;
 mod routes;
 pub mod server;
 mod streams;
-mod sync;
 
-pub use auth::accounts::{Accounts, SESSION_TTL_MS};
-pub use auth::issuers::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
-pub use auth::token::{ROOT_TOKEN_CHARS_MIN, RootToken};
-pub use config::{ApiConfig, Limits};
-pub use http::problem::code_name;
-pub use released::*;
-pub use replica::{Replica, SharedReplica};
-pub use routes::router;
-pub use server::cors::origin_of;
-pub use server::{serve, serve_tls};
+pub use crate::http::problem::code_name;
+pub use crate::released::*;
+pub use crate::routes::router;
+pub use crate::server::cors::origin_of;
+pub use crate::server::{serve, serve_tls};
+pub use quorate_service::auth::accounts::{Accounts, SESSION_TTL_MS};
+pub use quorate_service::auth::issuers::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
+pub use quorate_service::auth::token::{ROOT_TOKEN_CHARS_MIN, RootToken};
+pub use quorate_service::config::{ApiConfig, Limits};
+pub use quorate_service::replica::{Replica, SharedReplica};
 
 /// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that
 /// case, so this would otherwise fail to compile.

@@ -6,6 +6,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use quorate_service::error::Kind;
+use quorate_service::replica::{WriteOptions, deadline_with_slack};
 use quorate_state_machine::consumers::{PENDING_MAX, SettleDeliveries};
 use quorate_state_machine::{Conditions, Envelope, Position};
 use tokio::sync::oneshot;
@@ -13,10 +15,8 @@ use tokio::time::{sleep, timeout_at};
 
 use super::scope_of;
 use crate::app::App;
-use crate::http::dispatch::deadline_with_slack;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::request::{Call, WriteIntent};
-use crate::replica::WriteOptions;
 
 /// The pause between one command's result and the next command. The first acknowledgement after an idle period does not
 /// wait.
@@ -48,7 +48,8 @@ struct Batch {
 
 /// Acknowledges deliveries as part of a batch. `command` must contain only `acks`.
 pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliveries) -> Result<Position, Problem> {
-    let (envelope, options) = intent.into_envelope(call, command.clone().into())?;
+    let (context, terms) = intent.into_context(call)?;
+    let (envelope, options) = terms.into_envelope(&context, command.clone().into());
     let key = Key {
         caller: scope_of(&envelope.caller),
         path_and_query: call.path_and_query().to_owned(),
@@ -111,7 +112,7 @@ async fn propose(app: &App, key: &Key, batch: Batch) {
         ..batch.envelope
     };
     let committed = app.propose(envelope, batch.options, &key.path_and_query).await;
-    let answer = committed.map(|committed| committed.position);
+    let answer = committed.map(|committed| committed.position).map_err(Problem::from);
     for waiting in batch.answers {
         // The request may have been dropped.
         let _ = waiting.send(answer.clone());

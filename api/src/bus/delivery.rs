@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use http::StatusCode;
 use jiff::Timestamp;
+use quorate_service::outgoing::{Reserved, SendError};
+use quorate_service::push::query_at_least;
+use quorate_service::replica::Level;
 use quorate_state_machine::Position;
 use quorate_state_machine::changes::{ChangeView, RenderChanges};
 use quorate_state_machine::consumers::{Delivery, DeliveryId, Nack};
@@ -15,9 +18,6 @@ use super::backoff::{self, Breaker, Pass};
 use super::encode;
 use super::signature::Signer;
 use crate::app::App;
-use crate::outgoing::{Reserved, SendError};
-use crate::push::query_at_least;
-use crate::replica::Level;
 
 /// The maximum number of concurrent requests per hook. Further requests wait.
 const REQUESTS_MAX: usize = 32;
@@ -133,7 +133,7 @@ impl HookSender {
     /// Reads the change just before it is sent, because the message may have been redacted in the meantime.
     async fn content(&self, delivery: &Delivery, taken_at: Position) -> Option<ChangeView> {
         let items = &[delivery.item];
-        let shown = query_at_least(&self.app, RenderChanges { items }, Level::Local, Some(taken_at)).await;
+        let shown = query_at_least(&self.app.replica, RenderChanges { items }, Level::Local, Some(taken_at)).await;
         shown.ok()?.pop()
     }
 

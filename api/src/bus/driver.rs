@@ -6,6 +6,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_service::metrics::GaugeGuard;
+use quorate_service::push::{PushError, propose, propose_if, query_at_least};
+use quorate_service::replica::{Level, ReplicaError};
 use quorate_state_machine::Conditions;
 use quorate_state_machine::changes::GetFollowerTopics;
 use quorate_state_machine::consumers::{
@@ -19,9 +22,6 @@ use tokio_util::sync::CancellationToken;
 use super::delivery::HookSender;
 use super::hints::Hints;
 use crate::app::App;
-use crate::metrics::GaugeGuard;
-use crate::push::{PushError, propose, propose_if, query_at_least};
-use crate::replica::{Level, ReplicaError};
 
 /// The minimum time between two rounds.
 const ROUND: Duration = Duration::from_millis(50);
@@ -115,7 +115,7 @@ impl Driver {
             runner,
             now_ms: self.app.replica.status().elapsed_ms,
         };
-        if let Peeked::Wait { due_in_ms } = query_at_least(&self.app, peek, Level::Local, None).await? {
+        if let Peeked::Wait { due_in_ms } = query_at_least(&self.app.replica, peek, Level::Local, None).await? {
             return Ok(due_in_ms.map(Duration::from_millis));
         }
         let take = TakeDeliveries {
@@ -133,7 +133,7 @@ impl Driver {
             if_match: Some(self.sender.hook.rev),
             ..Conditions::default()
         };
-        let answer = propose_if(&self.app, take.into(), unchanged).await;
+        let answer = propose_if(&self.app.replica, take.into(), unchanged).await;
         if matches!(answer, Err(PushError::Replica(ReplicaError::CommitUnknown(_)))) {
             self.restart().await;
         }
@@ -169,7 +169,7 @@ impl Driver {
         if all.acks.is_empty() && all.nacks.is_empty() && all.unsent.is_empty() {
             return Ok(());
         }
-        propose(&self.app, all.clone().into()).await?;
+        propose(&self.app.replica, all.clone().into()).await?;
         (all.acks, all.nacks, all.unsent) = Default::default();
         Ok(())
     }
@@ -179,6 +179,6 @@ impl Driver {
         self.settle().await?;
         let (hook, rev) = (self.sender.hook.hook.clone(), self.sender.hook.rev);
         tracing::info!(hook, "pausing a hook whose receiver answered 410");
-        propose(&self.app, PauseHook { hook, rev }.into()).await
+        propose(&self.app.replica, PauseHook { hook, rev }.into()).await
     }
 }

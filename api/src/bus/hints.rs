@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use futures::future::select_all;
+use quorate_service::push::query_at_least;
+use quorate_service::replica::Level;
 use quorate_state_machine::Topic;
 use quorate_state_machine::changes::GetFollowerTopics;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use crate::app::App;
-use crate::push::query_at_least;
-use crate::replica::Level;
 
 /// The time since the last check after which any write wakes the follower. This lets it move past unwanted changes
 /// before they expire from the journal.
@@ -56,7 +56,7 @@ impl Hints {
             return;
         }
         // If the queue or the room was deleted, the next check reports that.
-        let topics = query_at_least(app, self.follower.clone(), Level::Local, None).await;
+        let topics = query_at_least(&app.replica, self.follower.clone(), Level::Local, None).await;
         let topics = topics.unwrap_or_else(|_| vec![Topic::Journal]);
         if topics != self.topics {
             self.receivers = topics.iter().map(|topic| subscribe(app, *topic)).collect();

@@ -26,9 +26,6 @@ use self::acks::Acks;
 use self::poll::GroupLocks;
 pub(crate) use self::runner::run;
 
-/// The route of incoming hooks. The token in the path identifies the caller instead of the headers.
-pub(crate) const INCOMING_ROUTE: &str = "/in/{token}";
-
 /// The maximum number of concurrent requests of all hooks, besides one that each hook may always make. Further requests
 /// wait.
 const REQUESTS_MAX: usize = 512;

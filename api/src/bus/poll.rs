@@ -4,6 +4,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 use quorate_state_machine::changes::{ChangeKind, ChangeSelector, GetFollowerTopics};
 use quorate_state_machine::consumers::Queue;
@@ -13,7 +14,6 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::hints::Hints;
 use crate::http::problem::Problem;
 use crate::http::request::{Call, ReadIntent};
-use crate::replica::Level;
 use crate::streams::feed;
 
 /// The minimum time between two checks of one poll.

@@ -4,6 +4,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate_service::push::query_at_least;
+use quorate_service::replica::{Level, RaftState};
 use quorate_state_machine::hooks::{ListRunningHooks, RunningHook};
 use quorate_state_machine::{Revision, Topic};
 use tokio::task::JoinHandle;
@@ -12,8 +14,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::driver;
 use crate::app::App;
-use crate::push::query_at_least;
-use crate::replica::{Level, RaftState};
 use crate::streams::feed;
 
 /// How often the node checks whether it is the leader. With this polling, only writes that change a hook need to wake
@@ -53,7 +53,7 @@ pub(crate) async fn run(app: Weak<App>) {
             continue;
         }
         // A local read is enough: a new leader that is still applying entries gets a hint for each later change.
-        match query_at_least(&app, ListRunningHooks, Level::Local, None).await {
+        match query_at_least(&app.replica, ListRunningHooks, Level::Local, None).await {
             Ok(hooks) => (running, is_stale) = (reconcile(&app, term, running, hooks), false),
             Err(error) => tracing::debug!(%error, "failed to list hooks, retrying"),
         }

@@ -3,16 +3,16 @@
 
 use std::time::Instant;
 
+use quorate_service::audit::AuditEvent;
+use quorate_service::error::Error;
+use quorate_service::replica::{AdminError, Level, ReadOptions, ReplicaError, deadline_with_slack};
 use quorate_state_machine::audit::AuditAction;
 use quorate_state_machine::{Caller, Code, Rejection, UserRole, WhoAmI};
 
-use crate::audit::AuditEvent;
-use crate::http::dispatch::deadline_with_slack;
-use crate::http::headers;
 use crate::http::params::Params;
 use crate::http::problem::Problem;
 use crate::http::request::Call;
-use crate::replica::{AdminError, Level, ReadOptions, ReplicaError};
+use crate::http::{credentials, headers};
 
 /// The parameters of an admin request that come from its headers and query.
 pub(crate) struct AdminIntent {
@@ -31,7 +31,7 @@ impl Call {
         headers::idempotency_key(headers)?;
         headers::check_read_headers(headers)?;
         Ok(AdminIntent {
-            caller: self.app.accounts.caller(headers)?,
+            caller: credentials::caller(&self.app.accounts, headers)?,
             deadline: self.deadline()?,
             redirect: params.flag("redirect")?,
         })
@@ -124,18 +124,23 @@ impl Call {
             // A joining node repeats its request many times.
             let is_repeated = told.0 == AuditAction::AddNode;
             if !is_repeated {
-                self.note_begun(caller.clone(), told.clone(), intent.deadline).await;
+                self.app
+                    .audit
+                    .note_begun(self, caller.clone(), told.clone(), intent.deadline)
+                    .await;
             }
             let changed = self.administer(intent.deadline, asked).await?;
             if is_repeated {
-                self.note_once(caller.clone(), told.clone());
+                self.app.audit.note_once(self, caller.clone(), told.clone());
             }
-            Ok(changed)
+            Ok::<_, Problem>(changed)
         };
         let changed = changed.await;
         if let Err(problem) = &changed {
             // Record the failure even if the action was already recorded as begun.
-            self.note_failed(Some(caller), told, problem);
+            self.app
+                .audit
+                .note_failed(self, Some(caller), told, problem.refusal_code());
         }
         changed
     }
@@ -150,6 +155,6 @@ impl Call {
         tokio::time::timeout_at(deadline_with_slack(deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::CommitUnknown("no answer in time".to_owned()).into()))
-            .map_err(|error| Problem::from_admin(error, is_read, self.path_and_query()))
+            .map_err(|error| Error::from_admin(error, is_read, self.path_and_query()).into())
     }
 }

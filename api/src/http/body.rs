@@ -8,18 +8,19 @@ use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
 use http::request::Parts;
 use http_body_util::BodyExt;
+use quorate_service::Service;
+use quorate_service::admission::budget::{BODY_COPIES, LARGE_BYTES, Share};
+use quorate_service::admission::client_address;
+use quorate_service::admission::concurrency::{Class, Permit, Waiting};
+use quorate_service::admission::offload::{HUGE_BYTES, block_in_place_if};
+use quorate_service::admission::rate_key::RateKey;
+use quorate_service::config::Limits;
+use quorate_service::error::Kind;
 use tokio::time::Instant;
 
-use crate::admission::budget::{BODY_COPIES, Budget, LARGE_BYTES, Share};
-use crate::admission::concurrency::{Class, Permit};
-use crate::admission::offload::{HUGE_BYTES, block_in_place_if};
-use crate::admission::rate_key::RateKey;
-use crate::app::App;
-use crate::auth::{authenticate, sign_in};
-use crate::config::Limits;
+use crate::http::credentials;
 use crate::http::json::scan;
-use crate::http::problem::{Kind, Problem};
-use crate::metrics::Metrics;
+use crate::http::problem::Problem;
 
 /// A small body that is incomplete after this time counts against its caller's share. The delay exists because many
 /// clients send head and body separately, and that alone must not cost a look-up of the caller.
@@ -48,7 +49,7 @@ pub(crate) struct Streamed {
 pub(crate) async fn read(
     body: &mut Body,
     declared_bytes: Option<u64>,
-    app: &App,
+    app: &Service,
     parts: &Parts,
 ) -> Result<Received, Problem> {
     let (limits, headers) = (&app.limits, &parts.headers);
@@ -70,7 +71,7 @@ pub(crate) async fn read(
             None => {
                 // Most bodies arrive with their headers, so a permit is taken only when there is a wait.
                 if place.is_none() {
-                    place = Some(app.acquire_permit(Class::Body, headers).await?);
+                    place = Some(credentials::acquire_permit(app, Class::Body, headers).await?);
                 }
                 let mut look_at = pace.next_check();
                 if Instant::now() < late_at {
@@ -100,7 +101,7 @@ pub(crate) async fn read(
         }
         if bytes > LARGE_BYTES && !share.is_large() {
             late_share = None;
-            share = authenticate::share_for(app, headers, bytes).await;
+            share = credentials::share_for(app, headers, bytes).await;
         }
         app.bodies.grow_with_copies(&mut share, bytes, BODY_COPIES)?;
         // Most bodies arrive in one piece, which needs no copy.
@@ -116,24 +117,17 @@ pub(crate) async fn read(
     let expanded = expanded_bytes(&bytes, limits);
     if expanded > bytes.len() {
         if expanded > LARGE_BYTES && !share.is_large() {
-            share = authenticate::share_for(app, headers, expanded).await;
+            share = credentials::share_for(app, headers, expanded).await;
         }
         app.bodies.grow_expanded(&mut share, expanded, limits)?;
     }
     Ok(Received { bytes, share })
 }
 
-/// The budget shares that a request with a small body holds while it waits.
-pub(crate) struct Waiting {
-    of_caller: Share,
-    /// Set only if the request has no valid token.
-    of_address: Option<Share>,
-}
-
 /// Counts the memory of a waiting request with a small body against its caller's share. The received bytes count three
 /// times, because they are also in the connection's read buffer and both buffers grow by doubling.
 pub(crate) async fn count_waiting(
-    app: &App,
+    app: &Service,
     parts: &Parts,
     body_bytes: usize,
     waiting: &mut Option<Waiting>,
@@ -141,8 +135,13 @@ pub(crate) async fn count_waiting(
     let waiting = match waiting {
         Some(waiting) => waiting,
         None => {
-            let caller = authenticate::limited_caller(app, &parts.headers).await;
-            let address = || RateKey::Address(sign_in::address(parts, &app.accounts.trusted_proxies));
+            let caller = credentials::limited_caller(app, &parts.headers).await;
+            let address = || {
+                RateKey::Address(client_address::network(client_address::of(
+                    parts,
+                    &app.accounts.trusted_proxies,
+                )))
+            };
             waiting.insert(Waiting {
                 of_address: (caller == Some(RateKey::Anonymous)).then(|| Share::large(Some(address()))),
                 of_caller: caller.map_or_else(Share::default, |caller| Share::large(Some(caller))),
@@ -158,16 +157,7 @@ pub(crate) async fn count_waiting(
     if let Some(share) = &mut waiting.of_address {
         app.anonymous_bodies.grow(share, bytes)?;
     }
-    app.bodies.grow(&mut waiting.of_caller, bytes)
-}
-
-/// Creates the budget that divides the share of unauthenticated callers among their addresses.
-pub(crate) fn anonymous_budget(limits: &Limits, metrics: &Metrics) -> Budget {
-    let quarter = Limits {
-        bodies_bytes_max: limits.bodies_bytes_max / 4,
-        ..limits.clone()
-    };
-    Budget::of_bodies(&quarter, metrics)
+    Ok(app.bodies.grow(&mut waiting.of_caller, bytes)?)
 }
 
 /// Returns the maximum length of the body in canonical form. Growth counts only up to a caller's quarter of the budget,

@@ -3,10 +3,10 @@
 
 use quorate_client::wire::NewNode;
 use quorate_client::wire::schema::NUMBER_MAX;
+use quorate_service::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr};
 use quorate_state_machine::limits::{BATCH_MESSAGES_MAX, NEW_ROOM_MEMBERS_MAX};
 use quorate_state_machine::{Rejection, fields, names};
 
-use crate::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr};
 use crate::http::json::bodies::{LockData, StoredValue};
 use crate::http::json::raw::{CanonicalObject, CanonicalValue};
 use crate::http::json::scan;

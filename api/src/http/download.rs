@@ -9,13 +9,14 @@ use http::header::{self, HeaderValue};
 use http::request::Parts;
 use http::{Method, StatusCode};
 use http_range_header::parse_range_header;
+use quorate_service::error::Kind;
+use quorate_service::files::link::Link;
+use quorate_service::files::sniff;
+use quorate_service::names::invisible;
 
-use crate::files::link::Link;
-use crate::files::sniff;
 use crate::http::percent;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
-use crate::names::invisible;
 
 /// The content security policy. If a browser does treat a file as a document, it gets no origin and runs no scripts.
 const POLICY: &str = "sandbox; default-src 'none'; img-src 'self'; media-src 'self'";

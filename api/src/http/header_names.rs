@@ -1,6 +1,7 @@
-//! The names of the API's headers.
+//! The names of the API's headers, and the format of a position in them.
 
-use http::header::HeaderName;
+use http::header::{HeaderName, HeaderValue};
+use quorate_state_machine::Position;
 
 pub(crate) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 pub(crate) const IDEMPOTENCY_REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
@@ -18,3 +19,8 @@ pub(crate) const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-i
 pub(crate) const X_SHA256: HeaderName = HeaderName::from_static(quorate_client::wire::SHA256_HEADER);
 pub(crate) const X_TERM: HeaderName = HeaderName::from_static("x-quorate-term");
 pub(crate) const X_USER: HeaderName = HeaderName::from_static("x-quorate-user");
+
+/// Returns the value of [`X_POSITION`].
+pub(crate) fn position_header(position: Position) -> HeaderValue {
+    HeaderValue::try_from(position.to_string()).expect("a position is digits and dots")
+}

@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use http::HeaderMap;
 use http::header::{self, HeaderName, HeaderValue};
+use quorate_service::config::REQUEST_TIMEOUT_MAX_MS;
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::limits::KEY_BYTES_MAX;
 use quorate_state_machine::{Conditions, FencingToken, IfLock, IfMatchAny, Position, Revision, fields};
@@ -13,9 +14,6 @@ use crate::http::header_names::{IDEMPOTENCY_KEY, IF_LOCK, REQUEST_TIMEOUT_MS, X_
 use crate::http::params::number;
 use crate::http::problem::Problem;
 use crate::http::{checks, percent};
-
-/// The largest allowed value of `Request-Timeout-Ms`.
-pub const REQUEST_TIMEOUT_MAX_MS: u64 = 60_000;
 
 /// Returns the header's value. A repeated header is an error.
 pub(crate) fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a HeaderValue>, Problem> {

@@ -15,6 +15,8 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use quorate_client::wire::{self, Join, UserRole, schema};
+use quorate_service::admission::budget::LARGE_BYTES;
+use quorate_service::error::truncate_detail;
 use quorate_state_machine::Role;
 use quorate_state_machine::command::Patch;
 use schemars::JsonSchema;
@@ -23,8 +25,7 @@ use serde::de::{DeserializeOwned, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use self::bodies::Attributes;
-use crate::admission::budget::LARGE_BYTES;
-use crate::http::problem::{Problem, truncate_detail};
+use crate::http::problem::Problem;
 
 pub(crate) use self::writer::{Object, is_json};
 

@@ -18,23 +18,21 @@ use http::header::{self, HeaderValue};
 use http::request::Parts;
 use http::{HeaderMap, Request, StatusCode, Version};
 use hyper::body::Body as _;
+use quorate_service::admission::budget::LARGE_BYTES;
+use quorate_service::admission::offload::{self, HUGE_BYTES, Offload};
+use quorate_service::error::Kind;
 
-use crate::admission::budget::LARGE_BYTES;
-use crate::admission::concurrency::Class;
-use crate::admission::offload::{self, HUGE_BYTES, Offload};
 use crate::app::App;
-use crate::auth::sign_in;
-use crate::bus;
 use crate::http::body::{self, Received, Streamed};
-use crate::http::operation::{BodyKind, Operation, RouteKind};
-use crate::http::problem::{Kind, Problem};
+use crate::http::operation::{BodyKind, Operation, RatePolicy, RouteKind};
+use crate::http::problem::Problem;
 use crate::http::request::Call;
-use crate::http::response_budget;
+use crate::http::{credentials, response_budget};
 use crate::streams::socket;
 use request_meta::RequestMeta;
 
 pub(crate) use access_log::AccessLog;
-pub(crate) use user_rate::{check as check_rate, check_more as check_rate_of_more};
+pub(crate) use user_rate::check_more as check_rate_of_more;
 
 /// Handles one request, from its headers to its response.
 pub(crate) async fn handle<F, Fut>(
@@ -48,17 +46,17 @@ where
     Fut: Future<Output = Result<Response, Problem>>,
 {
     let started = Instant::now();
-    let (route, rule) = (operation.path, operation.rule);
+    let rule = operation.rule;
     let (mut parts, mut body) = request.into_parts();
-    if route == socket::ROUTE {
+    if operation.takes_subprotocol_token {
         socket::copy_subprotocol_token(&mut parts.headers);
     }
     let withdrawn = match rule {
-        RouteKind::Read => crate::auth::revocation::root_token_revoked(&app, &parts.headers),
+        RouteKind::Read => credentials::root_token_revoked(&app.accounts, &parts.headers),
         _ => None,
     };
-    let rate = user_rate::verdict(&app, &parts, route, rule).await;
-    let mut attended = RequestMeta::of(&parts, route, rule, rate);
+    let rate = user_rate::verdict(&app, &parts, &operation).await;
+    let mut attended = RequestMeta::of(&parts, &operation, rate);
     let request_id = attended.request_id();
     let answered = AssertUnwindSafe(admit(&app, operation, &attended, parts, &mut body, handler))
         .catch_unwind()
@@ -89,7 +87,7 @@ where
     attended.rate = response.extensions_mut().remove().or(attended.rate);
     attended.add_common_headers(&app, response.headers_mut());
     attended.record(&app, response.status().as_u16(), started.elapsed());
-    crate::auth::revocation::close_stream_on(withdrawn, response)
+    credentials::close_stream_on(withdrawn, response)
 }
 
 /// Reads the request's body, acquires a permit and calls the handler.
@@ -106,10 +104,8 @@ where
     Fut: Future<Output = Result<Response, Problem>>,
 {
     // Check the limits before doing any work.
-    attended
-        .rate
-        .map_or(Ok(()), |verdict| user_rate::enforce(app, verdict))?;
-    let class = Class::of(attended.route, attended.rule);
+    attended.rate.map_or(Ok(()), |verdict| app.user_rate.enforce(verdict))?;
+    let class = operation.class;
     class.map_or(Ok(()), |class| app.concurrency.check_capacity(class))?;
     let mut lent = None;
     let Received { bytes, share: _share } = match attended.rule {
@@ -137,7 +133,7 @@ where
     };
     // Take the permit only after reading, so that slow bodies cannot lock out complete requests.
     let place = match class {
-        Some(class) => Some(app.acquire_permit(class, &parts.headers).await?),
+        Some(class) => Some(credentials::acquire_permit(app, class, &parts.headers).await?),
         None => None,
     };
     let long = Arc::new(Offload::new(bytes.len() > LARGE_BYTES));
@@ -166,14 +162,16 @@ where
 
 /// Authenticates the caller of a huge body before parsing it. For other bodies, the API reports a 400 before a 401.
 async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
-    let (route, headers) = (call.operation.path, &call.parts.headers);
-    let needs_no_caller = sign_in::is_sign_in(route, call.operation.rule)
-        || route == bus::INCOMING_ROUTE
-        || sign_in::SIGN_UP_ROUTES.contains(&route) && call.app.accounts.is_sign_up(headers);
+    let headers = &call.parts.headers;
+    let needs_no_caller = match call.operation.rate {
+        RatePolicy::SignIn | RatePolicy::SecretUrl => true,
+        RatePolicy::SignUp => credentials::is_sign_up(&call.app.accounts, headers),
+        RatePolicy::User | RatePolicy::UserOrLink | RatePolicy::Unlimited => false,
+    };
     if call.body.len() <= HUGE_BYTES || needs_no_caller {
         return Ok(());
     }
-    let caller = call.app.accounts.caller(headers)??;
+    let caller = credentials::caller(&call.app.accounts, headers)??;
     call.authenticate(&caller, call.deadline()?).await
 }
 

@@ -6,6 +6,7 @@
 pub(crate) mod admin;
 pub(crate) mod body;
 pub(crate) mod checks;
+pub(crate) mod credentials;
 pub(crate) mod cursor;
 pub(crate) mod dispatch;
 pub(crate) mod download;

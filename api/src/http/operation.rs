@@ -6,17 +6,18 @@
 
 use http::Method;
 use http::header::{self, HeaderName};
+use quorate_service::admission::concurrency::Class;
+use quorate_service::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
+use quorate_service::error::Kind;
 use quorate_state_machine::Code;
 use quorate_state_machine::limits::{LIMIT_DEFAULT, LIMIT_MAX};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::{Value, json};
 
-use crate::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 use crate::http::header_names::{
     IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_LEADER, X_LEVEL,
     X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
-use crate::http::problem::Kind;
 
 /// How the middleware treats a route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,12 +42,33 @@ pub(crate) enum BodyKind {
     Streamed,
 }
 
+/// Which rate limit applies to an operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RatePolicy {
+    /// The caller's limit.
+    User,
+    Unlimited,
+    /// The request has no session and proves its identity with a secret in the body. The sign-in limits apply.
+    SignIn,
+    /// The sign-in limits for an open sign-up, and otherwise the caller's limit.
+    SignUp,
+    /// The caller's limit. With a signed link, the handler counts the request once it knows the user.
+    UserOrLink,
+    /// A token in the path identifies the caller. The handler counts the request once it knows the user.
+    SecretUrl,
+}
+
 #[derive(Clone)]
 pub(crate) struct Operation {
     pub(crate) method: Method,
     /// The path pattern, for example `/v1/rooms/{room}`.
     pub(crate) path: &'static str,
     pub(crate) rule: RouteKind,
+    /// The concurrency class, or `None` if the operation is served even when the node is overloaded.
+    pub(crate) class: Option<Class>,
+    pub(crate) rate: RatePolicy,
+    /// Whether the token may be offered as a WebSocket subprotocol, because a browser cannot set headers there.
+    pub(crate) takes_subprotocol_token: bool,
     /// The `operationId`, which generated clients use as the method name.
     pub(crate) id: String,
     /// The section of the OpenAPI document. The route table sets it.
@@ -283,10 +305,18 @@ impl Operation {
     fn new(method: Method, path: &'static str, rule: RouteKind, id: &str, summary: &'static str) -> Self {
         // Aliases under the `/api/` prefix need their own operation id.
         let suffix = if path.starts_with("/api/") { "UnderApi" } else { "" };
+        let (class, rate) = match rule {
+            RouteKind::Probe => (None, RatePolicy::Unlimited),
+            RouteKind::Read => (Some(Class::Read), RatePolicy::User),
+            RouteKind::Write(_) => (Some(Class::Write), RatePolicy::User),
+        };
         Self {
             method,
             path,
             rule,
+            class,
+            rate,
+            takes_subprotocol_token: false,
             id: format!("{id}{suffix}"),
             tag: "",
             summary,
@@ -318,6 +348,18 @@ impl Operation {
     /// Sets the description that follows the summary. Write it in full sentences.
     pub(crate) fn description(mut self, about: &'static str) -> Self {
         self.description = about;
+        self
+    }
+
+    /// Replaces the concurrency class that the rule implies.
+    pub(crate) fn class(mut self, class: Class) -> Self {
+        self.class = Some(class);
+        self
+    }
+
+    /// Replaces the rate policy that the rule implies.
+    pub(crate) fn rate(mut self, rate: RatePolicy) -> Self {
+        self.rate = rate;
         self
     }
 
@@ -385,7 +427,7 @@ impl Operation {
             .retain(|name| ![header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK].contains(name));
         self.errors
             .retain(|kind| !matches!(kind, Kind::Refused(Code::PreconditionFailed | Code::LockLost)));
-        self.without_redirect()
+        self.class(Class::Upload).without_redirect()
     }
 
     fn with_body(mut self, rule: BodyKind, schema: SchemaOf) -> Self {
@@ -394,8 +436,8 @@ impl Operation {
         self.errors(&[Kind::UnsupportedMediaType])
     }
 
-    /// Declares an administrative operation. It is not a state machine command, so conditions cannot be checked and
-    /// idempotency keys cannot conflict.
+    /// Declares an administrative operation, which has its own concurrency class. It is not a state machine command, so
+    /// conditions cannot be checked and idempotency keys cannot conflict.
     pub(crate) fn admin(mut self) -> Self {
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK];
         self.headers.retain(|name| !conditions.contains(name));
@@ -411,6 +453,7 @@ impl Operation {
             Code::Invalid,
         ])
         .errors(&[Kind::DiskFull])
+        .class(Class::Admin)
     }
 
     /// Declares that the command takes no idempotency key, so its result is never replayed.
@@ -506,7 +549,8 @@ impl Operation {
     }
 
     /// Adds an upgrade to a WebSocket. `Requests` and `Answers` describe the frames of the client and of the server.
-    pub(crate) fn socket<Requests: JsonSchema, Answers: JsonSchema>(self) -> Self {
+    pub(crate) fn socket<Requests: JsonSchema, Answers: JsonSchema>(mut self) -> Self {
+        self.takes_subprotocol_token = true;
         let frames = Content::Socket {
             requests: schema_of::<Requests>,
             answers: schema_of::<Answers>,

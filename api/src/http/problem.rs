@@ -1,132 +1,73 @@
 //! Error responses: RFC 9457 problem details, extended with `code`, `request_id`, `retryable` and `outcome`.
 
-use std::fmt::{self, Write};
-
 use axum::body::Body;
 use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderName, HeaderValue};
 use quorate_client::wire::socket::SocketProblem;
 use quorate_client::wire::{LockHolder, QueuedWaiter};
+use quorate_service::error::{Error, Kind};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Code, Position, Rejection};
 use serde_json::value::RawValue;
 
-use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
-use crate::replica::{AdminError, ReplicaError};
+use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION, position_header};
 
-/// The kind of an error, which determines its status and code. The variants are in the order in which the API checks
-/// for them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
-    NoRoute,
-    MethodNotAllowed,
-    UnsupportedMediaType,
-    TooLarge,
-    BadRequest,
-    /// 408: the body did not arrive in time.
-    BodyTimeout,
-    /// The state machine refused a command or a query.
-    Refused(Code),
-    /// 416: the range starts after the end of the file.
-    RangeNotSatisfiable,
-    Overloaded,
-    NoLeader,
-    NotReady,
-    ShuttingDown,
-    CommitUnknown,
-    DiskFull,
-    /// A bug or fault in this node.
-    Internal,
+/// How an error of this kind appears in a response.
+pub(crate) trait KindExt {
+    fn status(self) -> StatusCode;
+    fn code(self) -> &'static str;
+    fn title(self) -> &'static str;
 }
 
-impl Kind {
-    /// All kinds, in declaration order.
-    pub(crate) const ALL: [Kind; 30] = [
-        Kind::NoRoute,
-        Kind::MethodNotAllowed,
-        Kind::UnsupportedMediaType,
-        Kind::TooLarge,
-        Kind::BadRequest,
-        Kind::BodyTimeout,
-        Kind::Refused(Code::Unauthenticated),
-        Kind::Refused(Code::IdempotencyMismatch),
-        Kind::Refused(Code::NotFound),
-        Kind::Refused(Code::Forbidden),
-        Kind::Refused(Code::NotAMember),
-        Kind::Refused(Code::Banned),
-        Kind::Refused(Code::PreconditionFailed),
-        Kind::Refused(Code::LockLost),
-        Kind::Refused(Code::AlreadyExists),
-        Kind::Refused(Code::LockHeld),
-        Kind::Refused(Code::Conflict),
-        Kind::Refused(Code::Invalid),
-        Kind::Refused(Code::BadRequest),
-        Kind::Refused(Code::TooLarge),
-        Kind::Refused(Code::RateLimited),
-        Kind::Refused(Code::PositionExpired),
-        Kind::RangeNotSatisfiable,
-        Kind::Overloaded,
-        Kind::NoLeader,
-        Kind::NotReady,
-        Kind::ShuttingDown,
-        Kind::CommitUnknown,
-        Kind::DiskFull,
-        Kind::Internal,
-    ];
-
-    pub(crate) fn status(self) -> StatusCode {
-        self.row().0
+impl KindExt for Kind {
+    fn status(self) -> StatusCode {
+        row(self).0
     }
 
-    pub(crate) fn code(self) -> &'static str {
-        self.row().1
+    fn code(self) -> &'static str {
+        row(self).1
     }
 
-    pub(crate) fn title(self) -> &'static str {
-        self.row().2
-    }
-
-    /// Returns the status, the `code`, the title, and whether the same request may succeed later.
-    fn row(self) -> (StatusCode, &'static str, &'static str, bool) {
-        use StatusCode as S;
-        match self {
-            Kind::NoRoute => (S::NOT_FOUND, "not_found", "Not found", false),
-            Kind::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "method_not_allowed", "Method not allowed", false),
-            Kind::UnsupportedMediaType => (
-                S::UNSUPPORTED_MEDIA_TYPE,
-                "unsupported_media_type",
-                "Unsupported media type",
-                false,
-            ),
-            Kind::TooLarge => (S::PAYLOAD_TOO_LARGE, "too_large", "Too large", false),
-            Kind::BadRequest => (S::BAD_REQUEST, "bad_request", "Bad request", false),
-            Kind::BodyTimeout => (
-                S::REQUEST_TIMEOUT,
-                "bad_request",
-                "The body did not arrive in time",
-                true,
-            ),
-            Kind::RangeNotSatisfiable => (
-                S::RANGE_NOT_SATISFIABLE,
-                "range_not_satisfiable",
-                "Range not satisfiable",
-                false,
-            ),
-            Kind::Overloaded => (S::TOO_MANY_REQUESTS, "overloaded", "Overloaded", true),
-            Kind::NoLeader => (S::SERVICE_UNAVAILABLE, "no_leader", "No leader", true),
-            Kind::NotReady => (S::SERVICE_UNAVAILABLE, "not_ready", "Not ready", true),
-            Kind::ShuttingDown => (S::SERVICE_UNAVAILABLE, "shutting_down", "Shutting down", true),
-            Kind::CommitUnknown => (S::GATEWAY_TIMEOUT, "commit_unknown", "The outcome is not known", true),
-            Kind::DiskFull => (S::INSUFFICIENT_STORAGE, "disk_full", "Disk full", true),
-            Kind::Internal => (S::INTERNAL_SERVER_ERROR, "internal", "Internal error", false),
-            Kind::Refused(code) => refusal(code),
-        }
+    fn title(self) -> &'static str {
+        row(self).2
     }
 }
 
-impl From<Code> for Kind {
-    fn from(code: Code) -> Self {
-        Kind::Refused(code)
+/// Returns the status, the `code`, the title, and whether the same request may succeed later.
+fn row(kind: Kind) -> (StatusCode, &'static str, &'static str, bool) {
+    use StatusCode as S;
+    match kind {
+        Kind::NoRoute => (S::NOT_FOUND, "not_found", "Not found", false),
+        Kind::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "method_not_allowed", "Method not allowed", false),
+        Kind::UnsupportedMediaType => (
+            S::UNSUPPORTED_MEDIA_TYPE,
+            "unsupported_media_type",
+            "Unsupported media type",
+            false,
+        ),
+        Kind::TooLarge => (S::PAYLOAD_TOO_LARGE, "too_large", "Too large", false),
+        Kind::BadRequest => (S::BAD_REQUEST, "bad_request", "Bad request", false),
+        Kind::BodyTimeout => (
+            S::REQUEST_TIMEOUT,
+            "bad_request",
+            "The body did not arrive in time",
+            true,
+        ),
+        Kind::RangeNotSatisfiable => (
+            S::RANGE_NOT_SATISFIABLE,
+            "range_not_satisfiable",
+            "Range not satisfiable",
+            false,
+        ),
+        Kind::Overloaded => (S::TOO_MANY_REQUESTS, "overloaded", "Overloaded", true),
+        Kind::NoLeader => (S::SERVICE_UNAVAILABLE, "no_leader", "No leader", true),
+        Kind::NotReady => (S::SERVICE_UNAVAILABLE, "not_ready", "Not ready", true),
+        Kind::ShuttingDown => (S::SERVICE_UNAVAILABLE, "shutting_down", "Shutting down", true),
+        Kind::CommitUnknown => (S::GATEWAY_TIMEOUT, "commit_unknown", "The outcome is not known", true),
+        Kind::DiskFull => (S::INSUFFICIENT_STORAGE, "disk_full", "Disk full", true),
+        Kind::Internal => (S::INTERNAL_SERVER_ERROR, "internal", "Internal error", false),
+        Kind::Refused(code) => refusal(code),
     }
 }
 
@@ -190,29 +131,6 @@ pub(crate) struct HeldBy {
     pub(crate) queue: Vec<QueuedWaiter>,
 }
 
-/// The maximum length of a detail. A detail may quote the caller's input, so it is truncated to keep errors small.
-const DETAIL_BYTES_MAX: usize = 512;
-
-/// Formats a detail and stops at the maximum length. Once escaped, a string from a body can be six times as long as the
-/// body.
-pub(crate) fn truncate_detail(detail: impl fmt::Display) -> String {
-    struct Cut(String);
-
-    impl Write for Cut {
-        fn write_str(&mut self, text: &str) -> fmt::Result {
-            let fitting = text.floor_char_boundary(DETAIL_BYTES_MAX - self.0.len());
-            self.0.push_str(&text[..fitting]);
-            if fitting < text.len() { Err(fmt::Error) } else { Ok(()) }
-        }
-    }
-
-    let mut out = Cut(String::new());
-    if write!(out, "{detail}").is_err() {
-        out.0.push('…');
-    }
-    out.0
-}
-
 /// Returns a caller-supplied field or parameter name if it is safe to quote, or else `…`. Text that does not look like
 /// a name may be a misplaced secret.
 pub(crate) fn quotable(name: &str) -> &str {
@@ -225,13 +143,9 @@ pub(crate) fn quotable(name: &str) -> &str {
 /// The default `Retry-After` in seconds. A failover takes less than a second, and so does draining a queue.
 const RETRY_AFTER_S: u64 = 1;
 
-impl Problem {
-    pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
-        let mut detail: String = detail.into();
-        if detail.len() > DETAIL_BYTES_MAX {
-            detail = truncate_detail(detail);
-        }
-        let status = kind.row().0;
+impl From<Error> for Problem {
+    fn from(error: Error) -> Self {
+        let status = error.kind.status();
         let mut headers = Vec::new();
         if matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE) {
             headers.push((header::RETRY_AFTER, HeaderValue::from(RETRY_AFTER_S)));
@@ -239,16 +153,47 @@ impl Problem {
         if status == StatusCode::UNAUTHORIZED {
             headers.push((header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer")));
         }
-        let outcome_unknown = kind == Kind::CommitUnknown;
+        if let Some(location) = &error.redirect {
+            let Ok(location) = HeaderValue::from_str(location) else {
+                return Self::new(Kind::NoLeader, "the leader's address is not a valid header value");
+            };
+            headers.push((header::LOCATION, location));
+        }
+        if let Some(seconds) = error.retry_after_s {
+            headers.push((header::RETRY_AFTER, HeaderValue::from(seconds)));
+        }
+        if error.closes_connection {
+            headers.push((header::CONNECTION, HeaderValue::from_static("close")));
+        }
+        if let Some(position) = error.position {
+            headers.push((X_POSITION, position_header(position)));
+        }
+        if error.replayed {
+            headers.push((IDEMPOTENCY_REPLAYED, HeaderValue::from_static("true")));
+        }
         Self {
-            kind,
-            detail,
-            redirect: false,
-            outcome_unknown,
+            kind: error.kind,
+            detail: error.detail,
+            redirect: error.redirect.is_some(),
+            outcome_unknown: error.outcome_unknown,
             headers,
-            oldest: None,
+            oldest: error.oldest.map(|oldest| oldest.to_string()),
             held: None,
         }
+    }
+}
+
+impl Problem {
+    pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
+        Error::new(kind, detail).into()
+    }
+
+    pub(crate) fn internal(detail: impl Into<String>, outcome_unknown: bool) -> Self {
+        Error::internal(detail, outcome_unknown).into()
+    }
+
+    pub(crate) fn from_replica(error: ReplicaError, is_read: bool, path_and_query: &str) -> Self {
+        Error::from_replica(error, is_read, path_and_query).into()
     }
 
     pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
@@ -269,52 +214,6 @@ impl Problem {
 
     pub(crate) fn refused(rejection: Rejection) -> Self {
         Self::new(Kind::Refused(rejection.code), rejection.detail)
-    }
-
-    /// Creates an internal error. `outcome_unknown` says whether a write may already have been applied.
-    pub(crate) fn internal(detail: impl Into<String>, outcome_unknown: bool) -> Self {
-        Self {
-            outcome_unknown,
-            ..Self::new(Kind::Internal, detail)
-        }
-    }
-
-    /// Converts a replica error. A read has no outcome that could be unknown, so it gets a retryable 503 instead.
-    pub(crate) fn from_replica(error: ReplicaError, is_read: bool, path_and_query: &str) -> Self {
-        let detail = error.to_string();
-        match error {
-            ReplicaError::Redirect { client_url } => {
-                let location = format!("{}{path_and_query}", client_url.trim_end_matches('/'));
-                match HeaderValue::try_from(location) {
-                    Ok(location) => Self {
-                        redirect: true,
-                        ..Self::new(Kind::NotReady, detail)
-                    }
-                    .with_header(header::LOCATION, location),
-                    Err(_) => Self::new(Kind::NoLeader, "the leader's address is not a valid header value"),
-                }
-            }
-            ReplicaError::NoLeader => Self::new(Kind::NoLeader, detail),
-            ReplicaError::NotReady(_) => Self::new(Kind::NotReady, detail),
-            ReplicaError::ShuttingDown => Self::new(Kind::ShuttingDown, detail),
-            ReplicaError::Overloaded(_) => Self::new(Kind::Overloaded, detail),
-            ReplicaError::DiskFull => Self::new(Kind::DiskFull, detail),
-            ReplicaError::PositionExpired => Self::new(Kind::Refused(Code::PositionExpired), detail),
-            ReplicaError::CommitUnknown(_) if is_read => Self::new(Kind::NotReady, detail),
-            ReplicaError::CommitUnknown(_) => Self::new(Kind::CommitUnknown, detail),
-        }
-    }
-
-    /// Converts the error of a cluster change or a cluster query.
-    pub(crate) fn from_admin(error: AdminError, is_read: bool, path_and_query: &str) -> Self {
-        let (code, detail) = match error {
-            AdminError::NotFound(detail) => (Code::NotFound, detail),
-            AdminError::AlreadyExists(detail) => (Code::AlreadyExists, detail),
-            AdminError::Conflict(detail) => (Code::Conflict, detail),
-            AdminError::Invalid(detail) => (Code::Invalid, detail),
-            AdminError::Replica(error) => return Self::from_replica(error, is_read, path_and_query),
-        };
-        Self::new(Kind::Refused(code), detail)
     }
 
     pub(crate) fn with_header(mut self, name: HeaderName, value: HeaderValue) -> Self {
@@ -375,7 +274,7 @@ impl Problem {
 
     #[cfg(test)]
     pub(crate) fn code(&self) -> &'static str {
-        self.kind.row().1
+        row(self.kind).1
     }
 
     /// Returns whether the node could not provide data as fresh as the request demanded.
@@ -393,7 +292,7 @@ impl Problem {
 
     /// Returns the wire form that HTTP responses and WebSocket frames share.
     fn to_wire(&mut self, request_id: &str) -> quorate_client::wire::Problem {
-        let (status, code, title, retryable) = self.kind.row();
+        let (status, code, title, retryable) = row(self.kind);
         quorate_client::wire::Problem {
             type_: format!("urn:quorate:problem:{code}"),
             title: title.to_owned(),

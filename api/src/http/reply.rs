@@ -4,11 +4,11 @@ use axum::body::Body;
 use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderName, HeaderValue};
+use quorate_service::dispatch::Committed;
 use quorate_state_machine::{MessageRef, Position};
 use serde::Serialize;
 
-use crate::http::dispatch::{Committed, position_header};
-use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION};
+use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION, position_header};
 use crate::http::json::Object;
 use crate::http::problem::Problem;
 use crate::render::message;

@@ -8,20 +8,22 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use http::header;
 use http::request::Parts;
-use quorate_state_machine::{Caller, Command, Conditions, Envelope, Idempotency, Position, Seq, SpaceId};
+use quorate_service::admission::budget::LARGE_BYTES;
+use quorate_service::admission::concurrency::{Class, Permit};
+use quorate_service::admission::offload::Offload;
+use quorate_service::auth::token;
+use quorate_service::context::Context;
+use quorate_service::dispatch::{Consistency, WriteTerms};
+use quorate_service::replica::{Level, ReadOptions, WriteOptions};
+use quorate_state_machine::{Caller, Conditions, Idempotency, Position, Seq};
 use serde::de::DeserializeOwned;
 
-use crate::admission::budget::LARGE_BYTES;
-use crate::admission::concurrency::{Class, Permit};
-use crate::admission::offload::Offload;
 use crate::app::App;
-use crate::auth::{accounts, token};
 use crate::http::operation::Operation;
 use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::txn_step::Step;
-use crate::http::{body, checks, fingerprint, headers, json, percent};
-use crate::replica::{Level, ReadOptions, WriteOptions};
+use crate::http::{body, checks, credentials, fingerprint, headers, json, percent};
 
 /// The maximum time reserved for sending the response. A tenth of the request's time-out is reserved, up to this limit.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(50);
@@ -63,17 +65,11 @@ pub(crate) struct ReadIntent {
     pub(crate) options: ReadOptions,
 }
 
-/// The options of a sign-in, which does a read and then a write.
-pub(crate) struct SignIn {
-    pub(crate) intent: WriteIntent,
-    pub(crate) read: ReadIntent,
-}
-
 impl Call {
     /// Marks the request as a long poll, which waits for a lock or for new events. Exchanges its permit for one of the
     /// `Wait` class, which it holds until it ends.
     pub(crate) async fn begin_long_poll(&self) -> Result<(), Problem> {
-        let mut waiting = self.app.acquire_permit(Class::Wait, &self.parts.headers).await?;
+        let mut waiting = credentials::acquire_permit(&self.app, Class::Wait, &self.parts.headers).await?;
         if (body::WAITING_BYTES_MIN..=LARGE_BYTES).contains(&self.body.len()) {
             body::count_waiting(&self.app, &self.parts, self.body.len(), &mut waiting.memory).await?;
         }
@@ -141,7 +137,7 @@ impl Call {
     pub(crate) fn write_intent_of(&self, params: &Params) -> Result<WriteIntent, Problem> {
         headers::check_read_headers(&self.parts.headers)?;
         Ok(WriteIntent {
-            caller: self.app.accounts.caller(&self.parts.headers)?,
+            caller: credentials::caller(&self.app.accounts, &self.parts.headers)?,
             conditions: headers::conditions(&self.parts.headers)?,
             idempotency_key: headers::idempotency_key(&self.parts.headers)?,
             fingerprint_body: None,
@@ -163,7 +159,7 @@ impl Call {
         headers::check_write_headers(&self.parts.headers)?;
         let min_position = headers::position(&self.parts.headers, &crate::http::header_names::X_MIN_POSITION)?;
         Ok(ReadIntent {
-            caller: self.app.accounts.caller(&self.parts.headers)?,
+            caller: credentials::caller(&self.app.accounts, &self.parts.headers)?,
             options: ReadOptions {
                 deadline: self.deadline()?,
                 level,
@@ -181,7 +177,7 @@ impl Call {
         headers::idempotency_key(headers)?;
         headers::check_read_headers(headers)?;
         Ok(ReadIntent {
-            caller: self.app.accounts.caller(headers)?,
+            caller: credentials::caller(&self.app.accounts, headers)?,
             options: ReadOptions {
                 deadline: self.deadline()?,
                 level: Level::Local,
@@ -193,33 +189,28 @@ impl Call {
     /// Returns the request's bearer token as plain text.
     pub(crate) fn token(&self) -> Option<String> {
         let value = self.parts.headers.get(header::AUTHORIZATION)?.to_str().ok()?;
-        accounts::bearer(value).map(str::to_owned)
+        credentials::bearer(value).map(str::to_owned)
     }
 
     /// Parses the headers and query string of a sign-in.
-    pub(crate) fn sign_in(&self) -> Result<SignIn, Problem> {
-        let intent = self.write_intent()?.without_key();
-        let read = ReadIntent {
-            caller: intent.caller.clone(),
-            options: ReadOptions {
-                deadline: intent.options.deadline,
-                level: Level::Linearizable,
-                min_position: None,
-            },
-        };
-        Ok(SignIn { intent, read })
+    pub(crate) fn sign_in_intent(&self) -> Result<WriteIntent, Problem> {
+        Ok(self.write_intent()?.without_key())
     }
 
     /// Admits a sign-in. It needs no token, but a token that is sent must be valid, as on every route. The node then
     /// acts as root to look up the password hash and to propose the session.
-    pub(crate) async fn admit_sign_in(&self, sign_in: SignIn) -> Result<SignIn, Problem> {
-        let SignIn { mut intent, mut read } = sign_in;
+    pub(crate) async fn admit_sign_in(&self, mut intent: WriteIntent) -> Result<WriteIntent, Problem> {
         if self.parts.headers.contains_key(header::AUTHORIZATION) {
             self.authenticate(&intent.caller?, intent.options.deadline).await?;
         }
-        (intent.caller, read.caller) = (Ok(Caller::Root), Ok(Caller::Root));
+        intent.caller = Ok(Caller::Root);
         intent.is_anonymous = true;
-        Ok(SignIn { intent, read })
+        Ok(intent)
+    }
+
+    /// Fails with 401 if the caller is unknown. For requests that run no command or query, which would check this.
+    pub(crate) async fn authenticate(&self, caller: &Caller, deadline: Instant) -> Result<(), Problem> {
+        Ok(self.app.authenticate(self, caller, deadline).await?)
     }
 
     pub(crate) fn timeout(&self) -> Result<Duration, Problem> {
@@ -272,10 +263,6 @@ impl WriteIntent {
         self.caller.clone()
     }
 
-    pub(crate) fn is_anonymous(&self) -> bool {
-        self.is_anonymous
-    }
-
     pub(crate) fn deadline(&self) -> Instant {
         self.options.deadline
     }
@@ -318,7 +305,14 @@ impl WriteIntent {
         })
     }
 
-    pub(crate) fn into_envelope(self, call: &Call, command: Command) -> Result<(Envelope, WriteOptions), Problem> {
+    /// Returns the service's view of the write. Fails with 401 if the headers name no caller.
+    pub(crate) fn into_context(self, call: &Call) -> Result<(Context<'_>, WriteTerms), Problem> {
+        let context = Context {
+            caller: self.caller?,
+            is_anonymous: self.is_anonymous,
+            deadline: self.options.deadline,
+            request: call,
+        };
         let idempotency = self.idempotency_key.map(|key| {
             let request = fingerprint::Request {
                 method: &call.parts.method,
@@ -332,19 +326,32 @@ impl WriteIntent {
                 fingerprint: fingerprint::of(&request),
             }
         });
-        let envelope = Envelope {
-            space: SpaceId::MAIN,
-            caller: self.caller?,
-            request_id: call.request_id.clone(),
-            idempotency,
+        let terms = WriteTerms {
             conditions: self.conditions,
-            command,
+            idempotency,
+            redirect: self.options.redirect,
         };
-        Ok((envelope, self.options))
+        Ok((context, terms))
     }
 }
 
 impl ReadIntent {
+    /// Returns the service's view of the read. Fails with 401 if the headers name no caller.
+    pub(crate) fn into_context(self, call: &Call) -> Result<(Context<'_>, Consistency), Problem> {
+        let ReadOptions {
+            deadline,
+            level,
+            min_position,
+        } = self.options;
+        let context = Context {
+            caller: self.caller?,
+            is_anonymous: false,
+            deadline,
+            request: call,
+        };
+        Ok((context, Consistency { level, min_position }))
+    }
+
     /// Authenticates the caller, for a read that runs no query that would do so. Call this after all validation,
     /// because 400 takes precedence over 401.
     pub(crate) async fn authenticated(self, call: &Call) -> Result<Self, Problem> {

@@ -8,10 +8,10 @@ use axum::response::Response;
 use bytes::Bytes;
 use http::HeaderMap;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use quorate_service::admission::budget::{Budget, Share};
 
-use crate::admission::budget::{Budget, Share};
 use crate::app::App;
-use crate::auth::authenticate;
+use crate::http::credentials;
 use crate::http::problem::Problem;
 
 /// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
@@ -36,7 +36,7 @@ pub(crate) fn uncounted_bytes(response: &Response) -> usize {
 
 /// Counts the response against its caller's share of the budget. Fails if the budget has no space for it.
 pub(crate) async fn count_response(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
-    let share = authenticate::share_for(app, headers, uncounted_bytes(&response)).await;
+    let share = credentials::share_for(app, headers, uncounted_bytes(&response)).await;
     count_in(&app.responses, share, response)
 }
 
@@ -105,8 +105,8 @@ mod tests {
     use prometheus::Registry;
 
     use super::*;
-    use crate::config::Limits;
-    use crate::metrics::Metrics;
+    use quorate_service::config::Limits;
+    use quorate_service::metrics::Metrics;
 
     fn budget(answers_bytes_max: usize) -> Budget {
         let limits = Limits {

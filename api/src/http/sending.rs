@@ -1,5 +1,5 @@
-//! Validates messages to be sent, turns them into a command, and builds the response. Both HTTP (`routes::chat::messages`)
-//! and WebSockets (`socket`) use this module.
+//! Validates messages to be sent, turns them into a command, and builds the response. Both HTTP
+//! (`routes::chat::messages`) and WebSockets (`socket`) use this module.
 
 use quorate_client::wire;
 use quorate_state_machine::apply::{Sent, SentBatch};

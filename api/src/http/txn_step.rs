@@ -9,12 +9,12 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http::uri::PathAndQuery;
 use http::{Request, header};
+use quorate_service::dispatch::Committed;
 use quorate_state_machine::Command;
 use quorate_state_machine::apply::Response as Done;
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 
-use crate::http::dispatch::Committed;
 use crate::http::header_names::{REQUEST_TIMEOUT_MS, X_USER};
 use crate::http::json::bodies::TxnOperation;
 use crate::http::operation::{BodyKind, Operation, RouteKind};

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use http::header;
+use quorate_service::error::Kind;
 use serde_json::{Map, Value, json};
 
 use super::parameters;
 use super::schemas::Schemas;
 use crate::http::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpec, RouteKind};
-use crate::http::problem::Kind;
+use crate::http::problem::KindExt;
 
 const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fields without a value are omitted, \
                      never null. Requests with unknown fields are refused, but responses may gain new fields. An \

@@ -3,16 +3,16 @@
 
 use http::header::{self, HeaderName};
 use quorate_client::wire::schema::{Name, NodeId, Seq};
+use quorate_service::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
+use quorate_service::config::REQUEST_TIMEOUT_MAX_MS;
 use quorate_state_machine::limits::KEY_BYTES_MAX;
 use serde_json::{Value, json};
 
 use super::schemas::Schemas;
-use crate::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 use crate::http::header_names::{
     IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, LAST_EVENT_ID, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_LEADER,
     X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
-use crate::http::headers::REQUEST_TIMEOUT_MAX_MS;
 use crate::http::operation::{Occurrence, Operation, Parameter};
 
 /// Describes a path parameter. Common names such as `{room}` have a default description.

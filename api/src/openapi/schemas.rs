@@ -1,13 +1,14 @@
 //! Derives the schemas of request and response bodies from their Rust types.
 
 use quorate_client::wire::schema::NUMBER_MAX;
+use quorate_service::error::Kind;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use schemars::transform::{RecursiveTransform, transform_subschemas};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 use crate::http::operation::SchemaOf;
-use crate::http::problem::{Kind, Written};
+use crate::http::problem::{KindExt, Written};
 
 /// Marks a merge patch, where null has a meaning.
 const MERGE_PATCH: &str = "x-merge-patch";

@@ -9,8 +9,8 @@ use quorate_client::wire;
 use quorate_state_machine::{Fatal, Mentions, Message, MessageRef, PageSink, Seq, StoredPage};
 use serde::Serialize;
 
-use crate::files;
 use crate::http::json::{Object, is_json};
+use crate::render::files;
 use crate::render::message_cache::MessageCache;
 use crate::render::time::Rfc3339;
 

@@ -17,9 +17,9 @@ use std::sync::{Mutex, MutexGuard};
 use prometheus::{IntCounter, IntGauge};
 use quick_cache::Weighter;
 use quick_cache::unsync::Cache;
+use quorate_service::metrics::Metrics;
 use quorate_state_machine::{Epoch, Fatal, Revision, RoomId, StoredPage};
 
-use crate::metrics::Metrics;
 use crate::render::message;
 
 /// The size limit of the cache for all rooms, including overhead: about 30,000 short messages. When the cache is full,

@@ -13,18 +13,20 @@ use axum::Router;
 use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use http::Request;
+use quorate_service::Service;
+use quorate_service::config::ApiConfig;
+use quorate_service::error::Kind;
+use quorate_service::replica::SharedReplica;
 
 use crate::app::App;
-use crate::config::ApiConfig;
 use crate::http::cursor::{self, List};
 use crate::http::operation::Operation;
 use crate::http::params::Params;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::ResponseExt;
 use crate::http::request::Call;
 use crate::http::{middleware, percent, txn_step};
 use crate::openapi::Description;
-use crate::replica::SharedReplica;
 use crate::server::cors;
 
 /// Builds the router for the whole HTTP API of a node.
@@ -32,17 +34,14 @@ use crate::server::cors;
 /// # Panics
 /// Panics if `config.registry` already holds HTTP metrics. Each router needs its own registry.
 pub fn router(replica: SharedReplica, config: ApiConfig) -> Router {
-    build(App::new(replica, config))
+    build(App::new(Service::start(replica, config)))
 }
 
-/// Starts the background tasks and adds the routes of every module, in the order of the OpenAPI document.
+/// Starts the task that runs hooks, and adds the routes of every module, in the order of the OpenAPI document.
 pub(crate) fn build(app: Arc<App>) -> Router {
-    // The background tasks need a Tokio runtime, so a router that is built outside one has none.
+    // The task needs a Tokio runtime, so a router that is built outside one runs no hooks.
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-        runtime.spawn(crate::sync::presence::run(Arc::downgrade(&app)));
-        runtime.spawn(crate::push::sender::run(Arc::downgrade(&app)));
         runtime.spawn(crate::bus::run(Arc::downgrade(&app)));
-        runtime.spawn(crate::audit::run(Arc::downgrade(&app)));
     }
     let mut table = Table::new(app);
     table = accounts::routes(table);

@@ -12,11 +12,10 @@ use std::task::{Context, Poll, ready};
 use axum::body::Body;
 use bytes::Bytes;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use quorate_service::config::Limits;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 use tokio::time::Instant;
-
-use crate::config::Limits;
 
 /// The bytes that an HTTP/2 connection may send while it has no active request: the next head, and control frames. This
 /// limit closes connections that only send pings and resets. h2 itself stops floods of resets, continuations and empty

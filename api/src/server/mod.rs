@@ -17,6 +17,10 @@ use futures::future::BoxFuture;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
+use quorate_service::admission::client_address::RemoteAddr;
+use quorate_service::config::{ApiConfig, Limits};
+use quorate_service::metrics::GaugeGuard;
+use quorate_service::replica::SharedReplica;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -27,14 +31,10 @@ use tokio_util::task::TaskTracker;
 use tower::Service;
 
 use crate::app::App;
-use crate::auth::sign_in::RemoteAddr;
-use crate::config::{ApiConfig, Limits};
-use crate::metrics::GaugeGuard;
-use crate::replica::SharedReplica;
+use crate::routes;
 use crate::server::connection::{Activity, WatchedBody, WatchedStream};
 use crate::server::stall::StallTimeout;
 use crate::server::tls::ServerTls;
-use crate::{audit, routes};
 
 /// The delay before accepting again when the process has run out of file descriptors. Nothing signals when a descriptor
 /// becomes free, so the server has to poll.
@@ -101,7 +101,7 @@ async fn serve_on(
     config: ApiConfig,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    let app = App::new(replica, config);
+    let app = App::new(quorate_service::Service::start(replica, config));
     let server = Server {
         router: routes::build(Arc::clone(&app)),
         permits: Arc::new(Semaphore::new(app.limits.connections_max)),
@@ -204,7 +204,7 @@ impl Server {
             self.force_close.cancel();
             self.connections.wait().await;
         }
-        tokio::join!(audit::finish(&self.app), self.app.push.finish(), self.app.bus.finish());
+        tokio::join!(self.app.finish(), self.app.bus.finish());
     }
 }
 

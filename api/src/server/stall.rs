@@ -7,10 +7,9 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use quorate_service::config::WRITTEN_BYTES_MIN;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Sleep;
-
-use crate::config::WRITTEN_BYTES_MIN;
 
 /// The maximum total size of a vectored write that is copied into one buffer. Up to this size, copying is cheaper than
 /// a vectored system call.

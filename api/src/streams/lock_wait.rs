@@ -4,15 +4,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_service::auth::revocation::session_ended;
+use quorate_service::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
 use quorate_state_machine::{
     AbandonLock, Caller, Conditions, Envelope, GetWait, LockId, LockWait, Position, Revision, SpaceId, Topic, WaiterId,
 };
 
 use crate::app::App;
-use crate::auth::revocation::session_ended;
-use crate::http::dispatch::{deadline_with_slack, position_of};
 use crate::http::request::Call;
-use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::streams::feed;
 
 /// The delay before retrying a failed read or write of a wait.

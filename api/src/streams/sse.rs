@@ -2,13 +2,13 @@
 
 use bytes::BytesMut;
 use quorate_client::wire;
+use quorate_service::sync::hub::FRAME_BYTES;
 use quorate_state_machine::{EventBody, FieldValue, Message, Position, Revision, Room, RoomChange, RoomChangeBody};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
 use crate::render::time::format_ms;
 use crate::render::{message, views};
-use crate::streams::user_feed::encode::FRAME_BYTES;
 
 /// The data of an event that is not about a message: the room, the revision, and the event's own fields.
 struct EventData<'a> {

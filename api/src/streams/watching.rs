@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use axum::response::Response;
 use futures::future::BoxFuture;
+use quorate_service::admission::concurrency::Class;
+use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
 use quorate_state_machine::{Caller, Code, Position, Topic, TypedQuery};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::admission::concurrency::Class;
 use crate::app::App;
-use crate::http::dispatch::position_of;
+use crate::http::credentials;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, ReadIntent, deadline_within};
-use crate::replica::{Level, ReadOptions, ReplicaError};
 use crate::streams::feed::outlet::{self, Outlet};
 use crate::streams::feed::{self, End};
 use crate::streams::sse;
@@ -83,7 +83,7 @@ where
     Q::Answer: Send,
 {
     let (app, caller, level) = (Arc::clone(&call.app), intent.caller()?, intent.options.level);
-    let place = app.acquire_permit(Class::Stream, &call.parts.headers).await?;
+    let place = credentials::acquire_permit(&app, Class::Stream, &call.parts.headers).await?;
     let watch = Watch::new(&app, &caller, subject.topic);
     let (first, position) = match call.read(intent, subject.query.clone()).await {
         Ok(read) => (Some(read.answer), read.position),

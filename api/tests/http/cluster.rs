@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::replica::{
+use quorate_service::replica::{
     AdminError, ChangeKind, ChangeStep, MembershipChange, NewNode, NodeHash, ReplicaError, Verification,
 };
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Command, Revision, TrimJournal};
 use serde_json::{Value, json};
 

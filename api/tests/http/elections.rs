@@ -1,6 +1,6 @@
 //! Tests elections: the leader, the fencing token, and the stream with every way in which it can end.
 
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use serde_json::{Value, json};
 
 use crate::harness::Node;

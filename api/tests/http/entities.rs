@@ -1,6 +1,6 @@
 //! Tests users, rooms and members from creation to deletion, and the node's health, status and metrics routes.
 
-use quorate_api::replica::RaftState;
+use quorate_service::replica::RaftState;
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::json;
 

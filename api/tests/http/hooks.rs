@@ -8,9 +8,9 @@ use axum::Router;
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode, Uri};
 use quorate_api::ApiConfig;
-use quorate_api::replica::{RaftState, ReplicaError};
 use quorate_client::HookSecret;
 use quorate_client::wire::HookEvent;
+use quorate_service::replica::{RaftState, ReplicaError};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 

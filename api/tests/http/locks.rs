@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use quorate_api::replica::ReplicaError;
 use quorate_api::{ApiConfig, Limits};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{AbandonLock, Command, Envelope};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;

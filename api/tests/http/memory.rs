@@ -8,12 +8,12 @@ use std::time::Instant;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use quorate_api::file_store::SharedFileStore;
-use quorate_api::replica::{
+use quorate_search::{Options, Search};
+use quorate_service::files::store::SharedFileStore;
+use quorate_service::replica::{
     AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
     NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
-use quorate_search::{Options, Search};
 use quorate_state_machine::query::progress;
 use quorate_state_machine::{
     AnyQuery, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Lock, Memory, MemoryView,

@@ -8,7 +8,7 @@ use axum::Router;
 use http::{StatusCode, Uri};
 use jiff::{SignedDuration, Timestamp};
 use quorate_api::ApiConfig;
-use quorate_api::replica::{RaftState, ReplicaError};
+use quorate_service::replica::{RaftState, ReplicaError};
 use quorate_state_machine::Command;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use boon::{Compiler, Draft, Schemas};
-use quorate_api::replica::Verification;
+use quorate_service::replica::Verification;
 use serde_json::{Value, json};
 
 use crate::contract;

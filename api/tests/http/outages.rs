@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use serde_json::json;
 
 use crate::harness::Node;

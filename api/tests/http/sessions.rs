@@ -475,7 +475,7 @@ async fn an_unknown_session_is_checked_linearizably_before_it_is_refused() {
         .iter()
         .map(|read| read.level)
         .collect();
-    use quorate_api::replica::Level::{Linearizable, Present};
+    use quorate_service::replica::Level::{Linearizable, Present};
     assert_eq!(levels, [Present, Linearizable]);
 }
 

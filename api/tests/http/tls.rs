@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::{Registry, TextEncoder};
-use quorate_api::tls::{KeyFiles, ServerTls, TlsMetrics};
+use quorate_api::server::tls::{KeyFiles, ServerTls, TlsMetrics};
 use quorate_api::{ApiConfig, Limits, serve_tls};
 use quorate_client::tls::{HTTP1, dial};
 use quorate_client::wire::NewMessage;

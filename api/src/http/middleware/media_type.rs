@@ -1,9 +1,10 @@
 //! Checks that a request body has a media type that its operation accepts.
 
 use http::{HeaderMap, header};
+use quorate_service::error::Kind;
 
 use crate::http::operation::BodyKind;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 
 pub(super) fn check(headers: &HeaderMap, rule: BodyKind, is_empty: bool) -> Result<(), Problem> {
     let wanted: &[&str] = match rule {

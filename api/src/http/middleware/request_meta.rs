@@ -6,20 +6,19 @@ use std::time::Duration;
 use http::header::{self, HeaderName, HeaderValue};
 use http::request::Parts;
 use http::{HeaderMap, Method};
+use quorate_service::admission::rate_limit::Verdict;
 
 use super::access_log::{AccessLog, method_label};
 use super::user_rate::USER_POLICY;
-use crate::admission::rate_limit::Verdict;
 use crate::app::App;
-use crate::auth::sign_in;
-use crate::http::header_names::{X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER};
-use crate::http::operation::RouteKind;
-use crate::http::{dispatch, headers};
+use crate::http::header_names::{X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER, position_header};
+use crate::http::headers;
+use crate::http::operation::{Operation, RatePolicy, RouteKind};
 
 const CREDENTIALS: [HeaderName; 2] = [header::AUTHORIZATION, X_USER];
 
 pub(super) struct RequestMeta {
-    pub(super) route: &'static str,
+    route: &'static str,
     pub(super) rule: RouteKind,
     method: Method,
     request_id: HeaderValue,
@@ -36,7 +35,8 @@ pub(super) struct RequestMeta {
 }
 
 impl RequestMeta {
-    pub(super) fn of(parts: &Parts, route: &'static str, rule: RouteKind, rate: Option<Verdict>) -> Self {
+    pub(super) fn of(parts: &Parts, operation: &Operation, rate: Option<Verdict>) -> Self {
+        let (route, rule) = (operation.path, operation.rule);
         let level = match rule {
             RouteKind::Read => level(parts.uri.query()),
             RouteKind::Probe | RouteKind::Write(_) => None,
@@ -56,7 +56,7 @@ impl RequestMeta {
             declared_bytes: declared_bytes(&parts.headers),
             expects_continue: parts.headers.contains_key(header::EXPECT),
             // A sign-in is usually refused for its password, not for a token.
-            has_token: !sign_in::is_sign_in(route, rule) && headers::has_token(&parts.headers),
+            has_token: operation.rate != RatePolicy::SignIn && headers::has_token(&parts.headers),
             rate,
         }
     }
@@ -85,7 +85,7 @@ impl RequestMeta {
         );
         headers.insert(X_TERM, HeaderValue::from(status.term));
         if !headers.contains_key(X_POSITION) {
-            headers.insert(X_POSITION, dispatch::position_header(status.position));
+            headers.insert(X_POSITION, position_header(status.position));
         }
         if let Some(level) = self.level
             && !headers.contains_key(X_LEVEL)

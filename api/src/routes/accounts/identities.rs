@@ -3,21 +3,19 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::auth::issuers::JWT_BYTES_MAX;
+use quorate_service::auth::sign_in;
+use quorate_service::error::Kind;
 use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{AuditAction, AuditDetail};
-use quorate_state_machine::{
-    Caller, Code, Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity, fields,
-};
+use quorate_state_machine::{Caller, Code, Identity, LinkIdentity, ListIdentities, UnlinkIdentity, fields};
 use serde_json::json;
 
 use super::passwords;
-use crate::auth::issuers::{JWT_BYTES_MAX, VerifiedToken};
-use crate::auth::token;
 use crate::http::checks;
 use crate::http::operation::{Operation, Parameter};
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
-use crate::http::request::{Call, SignIn};
+use crate::http::request::Call;
 use crate::render::time;
 use crate::routes::Table;
 
@@ -68,50 +66,20 @@ pub(super) fn routes(table: Table) -> Table {
 /// Exchanges a JWT for a new session. If the request carries a session token, extends that session instead.
 pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Response, Problem> {
     let (jwt, device) = (session.jwt, session.device);
-    let sign_in = call.sign_in()?;
+    let intent = call.sign_in_intent()?;
     check_size(&jwt)?;
     checks::optional(device.as_deref(), fields::device)?;
-    let own = match sign_in.intent.caller() {
+    let own = match intent.caller() {
         Ok(Caller::Session(token)) => Some(token),
         _ => None,
     };
-    let SignIn { intent, .. } = call.admit_sign_in(sign_in).await?;
-    let refused = |about, problem: &Problem| call.note_refused(None, (AuditAction::SignIn, about), problem);
-    let proven = call.app.issuers.verify(&jwt, intent.deadline()).await;
-    let VerifiedToken {
-        identity,
-        new_user: new,
-        ttl_ms,
-    } = proven.inspect_err(|problem| refused(Vec::new(), problem))?;
-    // Limit the rate even for valid JWTs, because each sign-in writes to the log.
-    let allowed = call.app.sign_ins.check(&call.parts, &identity.subject);
-    allowed.inspect_err(|problem| refused(vec![AuditDetail::Identity(identity.clone())], problem))?;
-    let (secret, committed) = match own {
-        Some(token) => {
-            let prolong = ProlongSession {
-                identity,
-                token,
-                ttl_ms,
-            };
-            (call.token().unwrap_or_default(), call.write(intent, prolong).await?)
-        }
-        None => {
-            let secret = token::new();
-            let begin = SignInAs {
-                identity,
-                new,
-                token: token::hash(&secret),
-                device,
-                ttl_ms,
-            };
-            (secret, call.write(intent, begin).await?)
-        }
-    };
+    let (context, terms) = call.admit_sign_in(intent).await?.into_context(call)?;
+    let (token, committed) = sign_in::with_jwt(&call.app, &context, terms, &jwt, device, own).await?;
     let SessionCreated { user, expires_at_ms } = &committed.result;
     let session = wire::Session {
         // A session's number is the revision that created it.
         session: own.is_none().then_some(committed.position.revision.0),
-        token: secret,
+        token: token.or_else(|| call.token()).unwrap_or_default(),
         expires_at: time::format_ms(*expires_at_ms),
         user: user.clone(),
     };

@@ -4,17 +4,16 @@
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
+use quorate_service::auth::{sign_in, token};
 use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{AuditAction, AuditDetail};
-use quorate_state_machine::{AllowPassword, CheckPasswordToken, Code, OpenSession, SetPassword, fields};
+use quorate_state_machine::{AllowPassword, Code, OpenSession, fields};
 use unicode_normalization::UnicodeNormalization;
 
-use crate::auth::{sign_in, token};
 use crate::http::checks;
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, RatePolicy};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
-use crate::http::request::{Call, SignIn};
+use crate::http::request::Call;
 use crate::render::time;
 use crate::routes::Table;
 
@@ -53,10 +52,11 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(
-                sign_in::PASSWORD_ROUTE,
+                "/v1/users/{user}/password",
                 "setPassword",
                 "Set a new password with a reset token",
             )
+            .rate(RatePolicy::SignIn)
             .description("Needs no sign-in. Ends all sessions of the user.")
             .without_idempotency_key()
             .json::<wire::NewPassword>()
@@ -111,33 +111,11 @@ pub(super) async fn create_reset_token(call: Call) -> Result<Response, Problem> 
 
 pub(super) async fn set(call: Call) -> Result<Response, Problem> {
     let wire::NewPassword { token, password } = call.json()?;
-    let sign_in = call.sign_in()?;
+    let intent = call.sign_in_intent()?;
     let user: String = call.name("user")?.nfc().collect();
     checks::password(&password)?;
-    let SignIn { intent, read } = call.admit_sign_in(sign_in).await?;
-    let refused = |problem: &Problem| {
-        let told = (AuditAction::SetPassword, vec![AuditDetail::User(user.clone())]);
-        call.note_refused(None, told, problem);
-    };
-    let from = call.app.sign_ins.check(&call.parts, &user).inspect_err(refused)?;
-
-    let token = token::hash(&token);
-    let asked = CheckPasswordToken {
-        user: user.clone(),
-        token,
-    };
-    if !call.read(read, asked).await?.answer {
-        let problem = Problem::unauthenticated("the token for a new password is wrong, used or too old");
-        refused(&problem);
-        return Err(problem);
-    }
-    let password_hash = call.app.hasher.hash(password, Some(from)).await?;
-    let command = SetPassword {
-        user,
-        token,
-        password_hash,
-    };
-    let committed = call.write(intent, command).await?;
+    let (context, terms) = call.admit_sign_in(intent).await?.into_context(&call)?;
+    let committed = sign_in::reset_password(&call.app, &context, terms, user, &token, password).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 

@@ -3,24 +3,20 @@
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
+use quorate_service::auth::sign_in;
 use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::limits::NAME_BYTES_MAX;
-use quorate_state_machine::{
-    Code, CreateSession, EndOneSession, EndSession, GetPasswordHash, ListSessions, Me, Revision, Session, WhoAmI,
-    fields,
-};
+use quorate_state_machine::{Code, EndOneSession, EndSession, ListSessions, Me, Revision, Session, WhoAmI, fields};
 use serde_json::json;
 use unicode_normalization::UnicodeNormalization;
 
 use super::identities;
-use crate::auth::{sign_in, token};
 use crate::http::checks;
-use crate::http::operation::{Operation, Parameter};
+use crate::http::operation::{Operation, Parameter, RatePolicy};
 use crate::http::params::Params;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
-use crate::http::request::{Call, SignIn};
+use crate::http::request::Call;
 use crate::render::{time, views};
 use crate::routes::Table;
 
@@ -34,7 +30,8 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Sessions")
         .add(
-            Operation::post(sign_in::ROUTE, "signIn", "Sign in")
+            Operation::post("/v1/sessions", "signIn", "Sign in")
+                .rate(RatePolicy::SignIn)
                 .description(
                     "Takes a password, or a JWT from a configured issuer. The returned token identifies the caller on \
                      every node until the session ends, and is shown only once. Sending a JWT together with a \
@@ -141,8 +138,7 @@ fn user(params: &Params) -> Result<Option<String>, Problem> {
     Ok(user)
 }
 
-/// Exchanges a password for a session token. A wrong password, a user without a password and an unknown user all get
-/// the same response after the same time.
+/// Exchanges a password for a session token.
 pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     let wire::NewSession { user, password, device } = match call.json()? {
         wire::SignIn::Password(session) => session,
@@ -151,42 +147,12 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     // Names are stored in NFC, but a keyboard may send é as two characters. Cutting the input first is safe, because
     // NFC cannot shrink a longer input to the length of a valid name.
     let user: String = user.chars().take(4 * NAME_BYTES_MAX).nfc().collect();
-    let sign_in = call.sign_in()?;
+    let intent = call.sign_in_intent()?;
     checks::name("user", &user)?;
     checks::password(&password)?;
     checks::optional(device.as_deref(), fields::device)?;
-    let SignIn { intent, read } = call.admit_sign_in(sign_in).await?;
-    let refused = |about, problem: &Problem| call.note_refused(None, (AuditAction::SignIn, about), problem);
-    let from = call.app.sign_ins.check(&call.parts, &user);
-    let from = from.inspect_err(|problem| refused(Vec::new(), problem))?;
-
-    let password_hash = call.read(read, GetPasswordHash { user: user.clone() }).await?.answer;
-    let verified = call
-        .app
-        .hasher
-        .verify(password, password_hash.clone(), from, intent.deadline())
-        .await?;
-    let has_password = password_hash.is_some();
-    let Some(password_hash) = password_hash.filter(|_| verified) else {
-        let problem = Problem::unauthenticated("the user or the password is wrong");
-        // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
-        refused(
-            has_password.then_some(AuditDetail::User(user)).into_iter().collect(),
-            &problem,
-        );
-        return Err(problem);
-    };
-
-    let token = token::new();
-    let command = CreateSession {
-        user,
-        // The sign-in is refused if the password has changed by the time this command is applied.
-        password_hash,
-        token: token::hash(&token),
-        device,
-        ttl_ms: call.app.accounts.session_ttl_ms,
-    };
-    let committed = call.write(intent, command).await?;
+    let (context, terms) = call.admit_sign_in(intent).await?.into_context(&call)?;
+    let (token, committed) = sign_in::with_password(&call.app, &context, terms, user, password, device).await?;
     let SessionCreated { user, expires_at_ms } = &committed.result;
     let session = wire::Session {
         session: Some(committed.position.revision.0),

@@ -7,6 +7,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::context::Request;
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::Patch;
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
@@ -20,12 +21,12 @@ use serde_json::value::RawValue;
 use crate::http::cursor::{self, List};
 use crate::http::json::raw::LastWins;
 use crate::http::json::{Object, UserPatch, bodies, patch as field};
-use crate::http::operation::{Operation, Parameter};
+use crate::http::operation::{Operation, Parameter, RatePolicy};
 use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
-use crate::http::request::{Call, SignIn, WriteIntent};
-use crate::http::{checks, headers};
+use crate::http::request::{Call, WriteIntent};
+use crate::http::{checks, credentials, headers};
 use crate::render::views;
 use crate::routes::{Table, page_params, with_next_link};
 
@@ -49,6 +50,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         .section("Users")
         .add(
             Operation::post(all, "createUser", "Create a user")
+                .rate(RatePolicy::SignUp)
                 .description(
                     "For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. \
                      A password is hashed before anything is written.",
@@ -104,15 +106,15 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     checks::optional(email.as_deref(), fields::email)?;
     password.as_deref().map(checks::password).transpose()?;
     let existing = GetUser { user: user.clone() };
-    let (intent, from) = match call.app.accounts.is_sign_up(&call.parts.headers) {
+    let (intent, from) = match credentials::is_sign_up(&call.app.accounts, &call.parts.headers) {
         false => (intent, None),
         true if password.is_none() => {
             return Err(Problem::bad_request("password: a password is required to sign up"));
         }
         true => {
             call.refuse_in_transaction("a sign-up")?;
-            let SignIn { intent: as_root, .. } = call.admit_sign_in(call.sign_in()?).await?;
-            let from = call.app.sign_ins.check(&call.parts, &user)?;
+            let as_root = call.admit_sign_in(call.sign_in_intent()?).await?;
+            let from = call.app.sign_ins.check(call.address(), &user)?;
             (as_root.with_sign_up_key(&intent, &user), Some(from))
         }
     };

@@ -5,6 +5,10 @@ use axum::response::Response;
 use http::uri::Authority;
 use http::{Method, StatusCode, header};
 use quorate_client::wire;
+use quorate_service::admission::rate_key::RateKey;
+use quorate_service::auth::token;
+use quorate_service::error::Kind;
+use quorate_service::replica::WriteOptions;
 use quorate_state_machine::incoming::{
     AddIncoming, DeleteIncoming, FindIncoming, Incoming, IncomingTarget, ListIncoming,
 };
@@ -12,19 +16,19 @@ use quorate_state_machine::{Code, Conditions, Envelope, Idempotency, RoomId, Spa
 use schemars::json_schema;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::admission::rate_key::RateKey;
-use crate::auth::token;
-use crate::bus::{INCOMING_ROUTE, slack};
+use crate::bus::slack;
 use crate::http::header_names::{IDEMPOTENCY_KEY, X_USER};
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, RatePolicy};
 use crate::http::params::number;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::http::sending::MessagesToSend;
-use crate::http::{checks, headers, middleware};
-use crate::replica::WriteOptions;
+use crate::http::{checks, headers};
 use crate::routes::Table;
+
+/// The route of incoming hooks. The token in the path identifies the caller instead of the headers.
+const INCOMING_ROUTE: &str = "/in/{token}";
 
 pub(super) fn routes(table: Table) -> Table {
     const ALL: &str = "/v1/rooms/{room}/incoming";
@@ -64,6 +68,7 @@ pub(super) fn routes(table: Table) -> Table {
 fn post_operation() -> Operation {
     let mut operation = Operation::ephemeral(INCOMING_ROUTE, "postIncoming", "Post a message in Slack's format");
     operation.method = Method::POST;
+    operation.rate = RatePolicy::SecretUrl;
     operation.headers.retain(|name| *name != X_USER);
     operation
         .errors
@@ -204,6 +209,6 @@ async fn authenticate_hook(call: &Call, token: &str) -> Result<IncomingTarget, P
         Ok(found) => Some(RateKey::User(found.answer.sender)),
         Err(problem) => problem.refusal_code().map(|_| RateKey::Anonymous),
     };
-    middleware::check_rate(&call.app, bucket.as_ref())?;
+    call.app.user_rate.check(bucket.as_ref())?;
     Ok(found?.answer)
 }

@@ -6,6 +6,9 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
 use quorate_client::wire::schema::NUMBER_MAX;
+use quorate_service::dispatch::Committed;
+use quorate_service::error::Kind;
+use quorate_service::replica::{Level, ReadOptions, deadline_with_slack};
 use quorate_state_machine::apply::{Acquired, LockHeld, LockWaiting, Renewed};
 use quorate_state_machine::{
     AcquireLock, BreakLock, Caller, Code, FencingToken, GetFullLock, ListFullLocks, ListPage, Position, Rejection,
@@ -15,16 +18,14 @@ use serde_json::json;
 
 use crate::http::checks;
 use crate::http::cursor::{self, List};
-use crate::http::dispatch::{Committed, deadline_with_slack, position_header};
-use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
+use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION, position_header};
 use crate::http::json::{Object, bodies};
 use crate::http::operation::{Operation, Parameter};
 use crate::http::params::{Params, number};
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, WriteIntent};
 use crate::render::views;
-use crate::replica::{Level, ReadOptions};
 use crate::routes::{Table, page_params, with_next_link};
 use crate::streams::lock_wait::{self, WaitEnd, WaitOutcome, Waiter};
 use crate::streams::sse;

@@ -6,6 +6,8 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_client::wire::schema::Name;
+use quorate_service::error::Kind;
+use quorate_service::replica::Level;
 use quorate_state_machine::{
     Code, DeleteInstance, GetService, Health, Instance, ListPage, ListServices, PutInstance, ServiceCount, Topic,
 };
@@ -16,10 +18,9 @@ use crate::http::checks;
 use crate::http::cursor::{self, List};
 use crate::http::json::{Object, bodies};
 use crate::http::operation::{Operation, Parameter, WAIT_MS};
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::replica::Level;
 use crate::routes::{Table, page_params, with_next_link};
 use crate::streams::watching::{WakeReason, Watch};
 

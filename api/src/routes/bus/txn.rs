@@ -1,5 +1,5 @@
-//! The transaction route. Each operation's normal handler builds its command and its result (see `txn_step`). This module
-//! combines them into one log command and one response.
+//! The transaction route. Each operation's normal handler builds its command and its result (see `txn_step`). This
+//! module combines them into one log command and one response.
 
 use std::sync::Arc;
 
@@ -7,18 +7,17 @@ use axum::response::Response;
 use http::StatusCode;
 use http_body_util::BodyExt;
 use quorate_client::wire;
+use quorate_service::dispatch::Committed;
 use quorate_state_machine::txn::{CONDITIONS_MAX, Condition, OPERATIONS_MAX, Subject, operation_name};
 use quorate_state_machine::{Code, Command, Revision, Transact, Transacted};
 
-use crate::auth::authenticate;
-use crate::http::dispatch::Committed;
 use crate::http::json::bodies::{Operations, Txn};
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, name_in_path, seq_in_path, text_in_path};
 use crate::http::txn_step::{self, PausedHandler, Route};
-use crate::http::{middleware, response_budget};
+use crate::http::{credentials, middleware, response_budget};
 use crate::routes::Table;
 
 pub(super) fn routes(mut table: Table) -> Table {
@@ -67,7 +66,7 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
 
     // Reserve memory for the response now, because the request cannot be refused after it is applied.
     let answer_bytes = call.body.len() + response_bytes(&then).max(response_bytes(&otherwise));
-    let mut share = authenticate::share_for(&call.app, &call.parts.headers, answer_bytes).await;
+    let mut share = credentials::share_for(&call.app, &call.parts.headers, answer_bytes).await;
     call.app.responses.grow(&mut share, answer_bytes)?;
     let command = Transact {
         conditions,

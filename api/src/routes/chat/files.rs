@@ -1,34 +1,32 @@
 //! Routes to upload files, download them, and create download links.
 
+use std::io;
+
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
 use futures::StreamExt;
 use http::{HeaderValue, Method, StatusCode, header};
+use http_body_util::BodyStream;
 use quorate_client::wire;
-use quorate_state_machine::files::{File, LinkKey, ReadableFile};
-use quorate_state_machine::{AddFile, CheckUpload, Code, FileId, GetFile, UserId, fields};
+use quorate_service::files::link::Link;
+use quorate_service::files::thumbnails::{SIDE_MAX, Size};
+use quorate_service::files::{download, upload};
+use quorate_service::replica::Level;
+use quorate_state_machine::{Code, FileId, GetFile, fields};
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::admission::concurrency::Class;
-use crate::admission::rate_key::RateKey;
-use crate::files::incoming::{self, Incoming};
-use crate::files::link::{self, Link};
-use crate::files::store::SharedFileStore;
-use crate::files::thumbnails::{self, SIDE_MAX, Size};
-use crate::files::{self, sniff};
 use crate::http::body::Streamed;
-use crate::http::dispatch::{Read, deadline_with_slack};
 use crate::http::download::Served;
-use crate::http::operation::{Operation, Parameter};
+use crate::http::operation::{Operation, Parameter, RatePolicy};
 use crate::http::params::{Params, number};
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, ReadIntent};
-use crate::http::{checks, headers, middleware};
+use crate::http::{checks, headers};
+use crate::render::files;
 use crate::render::time::format_ms;
-use crate::replica::Level;
 use crate::routes::Table;
 
 const NAME: Parameter = Parameter::optional(
@@ -75,7 +73,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read(
-                link::ROUTE,
+                "/v1/files/{file}",
                 "getFile",
                 "Download a file, a range of it, or a scaled-down picture",
             )
@@ -83,6 +81,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.",
             )
             .segment::<wire::schema::FileId>("file", ID)
+            .rate(RatePolicy::UserOrLink)
             .query(&[WIDTH, HEIGHT, LINK])
             .errors(&[Code::Forbidden, Code::Invalid])
             .file(),
@@ -100,65 +99,30 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 async fn upload(call: Call) -> Result<Response, Problem> {
-    let (app, limits) = (&call.app, &call.app.limits);
     let streamed: &Streamed = call
         .parts
         .extensions
         .get()
         .expect("the operation is declared as streamed");
     let bytes = streamed.declared_bytes.unwrap_or(0);
-    incoming::check_size(bytes, limits)?;
+    upload::check_size(bytes, &call.app.limits)?;
     let params = call.params()?;
     let name = params.get("name");
     checks::optional(name, fields::file_name)?;
-    let quota_bytes = Some(limits.file_quota_bytes)
-        .filter(|quota| *quota > 0)
-        .unwrap_or(u64::MAX);
-    let asked = CheckUpload {
-        bytes,
-        quota_bytes,
-        idempotency_key: headers::idempotency_key(&call.parts.headers)?,
-        now_ms: app.replica.status().elapsed_ms,
-    };
-    let allowance = call.read(linearizable_intent(&call)?, asked).await?.answer;
-    let _share = app.files.uploads.take(allowance.user)?;
-
+    let key = headers::idempotency_key(&call.parts.headers)?;
+    let (context, _) = linearizable_intent(&call)?.into_context(&call)?;
     let mut body = streamed.body.lock().await;
-    let mut incoming = Incoming::new(&mut body, limits, allowance.bytes);
-    let content = match allowance.is_repeated {
-        true => incoming.measure().await?,
-        false => {
-            app.files.unrecorded.check(allowance.user, quota_bytes)?;
-            let arrived = |bytes| app.files.unrecorded.arrived(allowance.user, bytes);
-            incoming.store(&*store(&call)?, &arrived).await?
-        }
-    };
-    let head = incoming.head;
-    let sniffed = tokio::task::spawn_blocking(move || {
-        let media_type = sniff::media_type(&head);
-        (media_type, thumbnails::size_of(&head, media_type))
+    let pieces = BodyStream::new(&mut *body).map(|frame| match frame {
+        Ok(frame) => Ok(frame.into_data().unwrap_or_default()),
+        Err(error) => Err(io::Error::other(error)),
     });
-    let (media_type, pixels) = sniffed.await.unwrap_or((sniff::UNKNOWN, None));
+    let received = upload::receive(&call.app, &context, bytes, key, pieces.boxed()).await?;
 
     // Create the intent after the upload, because the request's time-out starts at the last byte of the body.
     let mut intent = call.write_intent_of(&params)?;
-    intent.set_fingerprint_body(Bytes::copy_from_slice(&content.digest.0));
-    let command = AddFile {
-        file: File {
-            id: FileId(rand::random()),
-            content,
-            media_type: media_type.to_owned(),
-            name: name.map(str::to_owned),
-            pixels,
-        },
-        link_key: LinkKey(rand::random()),
-        quota_bytes,
-        is_stored: !allowance.is_repeated,
-    };
-    let committed = call.write(intent, command).await?;
-    if !allowance.is_repeated {
-        app.files.unrecorded.recorded(allowance.user, content.bytes);
-    }
+    intent.set_fingerprint_body(Bytes::copy_from_slice(&received.content.digest.0));
+    let (context, terms) = intent.into_context(&call)?;
+    let committed = upload::record(&call.app, &context, terms, received, name.map(str::to_owned)).await?;
     let file = files::view(committed.result.clone());
     let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("hex digits are ASCII");
     Ok(reply::json(StatusCode::CREATED, &file)?
@@ -168,7 +132,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
 }
 
 async fn download(call: Call) -> Result<Response, Problem> {
-    let (app, params) = (&call.app, call.params()?);
+    let params = call.params()?;
     let (intent, id, frame) = (
         call.read_intent(&params)?,
         file_in_path(&call)?,
@@ -176,26 +140,10 @@ async fn download(call: Call) -> Result<Response, Problem> {
     );
     let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is malformed"));
     let link = params.get("link").map(parse).transpose()?;
-    let deadline = deadline_with_slack(intent.options.deadline);
-    let read = match &link {
-        Some(link) => read_by_link(&call, intent, id, link).await?,
-        None => {
-            call.read(
-                intent,
-                GetFile {
-                    file: id,
-                    on_behalf_of: None,
-                },
-            )
-            .await?
-        }
-    };
-    let ReadableFile { file, reader, .. } = read.answer;
-    let held = (
-        app.concurrency.try_acquire(Class::Download, None)?,
-        app.files.downloads.take(reader)?,
-    );
-    let store = store(&call)?;
+    let intent = if link.is_some() { intent.into_root() } else { intent };
+    let (context, consistency) = intent.into_context(&call)?;
+    let opened = download::open(&call.app, &context, consistency, id, link.as_ref(), frame).await?;
+    let (file, position) = (&opened.file, opened.position);
     let mut served = Served {
         tag: file.content.digest.to_string(),
         bytes: file.content.bytes,
@@ -203,57 +151,19 @@ async fn download(call: Call) -> Result<Response, Problem> {
         name: file.name.as_deref(),
         link: link.as_ref(),
     };
-    let smaller = match frame {
-        Some(frame) => app.files.pictures.thumbnail(&*store, &file, frame, &held.1).await?,
-        None => None,
-    };
-    if let Some(smaller) = &smaller {
+    if let Some(smaller) = &opened.thumbnail {
         // Derive the ETag from the scaled bytes, because another build may scale the picture differently.
         served.tag = format!("{:032x}", xxh3_128(&smaller.bytes));
         served.bytes = smaller.bytes.len() as u64;
         (served.media_type, served.name) = (smaller.media_type, None);
     }
     let (mut response, range) = served.response(&call.parts)?;
-    match smaller {
+    match &opened.thumbnail {
         _ if range.is_empty() => {}
         Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
-        None => {
-            let pieces = tokio::time::timeout_at(deadline, store.get(file.content, range))
-                .await
-                .map_err(|_| Problem::new(Kind::NotReady, "timed out while fetching the file"))?
-                .map_err(|error| Problem::from_replica(error, true, ""))?;
-            *response.body_mut() = Body::from_stream(pieces.inspect(move |_| {
-                let _until_the_end = &held;
-            }));
-        }
+        None => *response.body_mut() = Body::from_stream(opened.read(range).await?),
     }
-    Ok(response.with_position(read.position))
-}
-
-/// Reads a file's metadata on behalf of the user in `link`. All refusals give the same error, so that a forged link
-/// cannot reveal who may read which file.
-async fn read_by_link(
-    call: &Call,
-    intent: ReadIntent,
-    file: FileId,
-    link: &Link,
-) -> Result<Read<ReadableFile>, Problem> {
-    let asked = GetFile {
-        file,
-        on_behalf_of: Some(link.user),
-    };
-    match call.read(intent.into_root(), asked).await {
-        Ok(read) if link.is_valid(&read.answer.link_key) => {
-            let user = (link.user != UserId::ROOT).then_some(RateKey::User(link.user));
-            middleware::check_rate(&call.app, user.as_ref())?;
-            Ok(read)
-        }
-        Err(problem) if !matches!(problem.refusal_code(), Some(Code::NotFound | Code::Forbidden)) => Err(problem),
-        _ => {
-            middleware::check_rate(&call.app, Some(&RateKey::Anonymous))?;
-            Err(Problem::forbidden("the link is invalid or has expired"))
-        }
-    }
+    Ok(response.with_position(position))
 }
 
 async fn create_link(call: Call) -> Result<Response, Problem> {
@@ -280,13 +190,6 @@ fn linearizable_intent(call: &Call) -> Result<ReadIntent, Problem> {
     let mut intent = call.ephemeral_intent()?;
     intent.options.level = Level::Linearizable;
     Ok(intent)
-}
-
-fn store(call: &Call) -> Result<SharedFileStore, Problem> {
-    call.app
-        .replica
-        .files()
-        .ok_or_else(|| Problem::new(Kind::NotReady, "this node has no file store"))
 }
 
 fn file_in_path(call: &Call) -> Result<FileId, Problem> {

@@ -3,8 +3,10 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire::{self, DeviceKind, NotificationLevel};
+use quorate_service::push::{PushError, quiet, web_push};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::push::{
-    Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, Target,
+    Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, QuietHours, Target,
     URL_BYTES_MAX,
 };
 use quorate_state_machine::{Code, GetPosition};
@@ -16,9 +18,7 @@ use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::push::{PushError, quiet, web_push};
 use crate::render::time;
-use crate::replica::ReplicaError;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
@@ -83,7 +83,7 @@ async fn key(call: Call) -> Result<Response, Problem> {
     let deadline = call.deadline()?;
     // This read only authenticates the caller. The node reads the stored key itself, because callers may not.
     let read = call.read(intent, GetPosition).await?;
-    let public_key = match tokio::time::timeout_at(deadline.into(), web_push::vapid(&call.app)).await {
+    let public_key = match tokio::time::timeout_at(deadline.into(), web_push::vapid(&call.app.push)).await {
         Ok(Ok(vapid)) => vapid.public_key.clone(),
         Ok(Err(PushError::Refused(rejection))) => return Err(Problem::refused(rejection)),
         Ok(Err(error @ PushError::Key)) => return Err(Problem::internal(error.to_string(), false)),
@@ -114,7 +114,11 @@ async fn put(call: Call) -> Result<Response, Problem> {
     let body: bodies::PushTarget = call.json()?;
     let (field, url, keys) = match (body.url, body.web_push) {
         (Some(url), None) => ("url", url, None),
-        (None, Some(LastWins(push))) => ("endpoint", push.endpoint, Some(web_push::parse_keys(&push.keys.0)?)),
+        (None, Some(LastWins(push))) => (
+            "endpoint",
+            push.endpoint,
+            Some(web_push::parse_keys(&push.keys.0.p256dh, &push.keys.0.auth)?),
+        ),
         _ => return Err(Problem::bad_request("give either url or web_push")),
     };
     let bad = |why: String| Problem::bad_request(format!("{field}: {why}"));
@@ -140,7 +144,7 @@ async fn settings(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, GetNotifications).await?;
     let (wishes, rev) = read.answer;
     let mut settings = wire::NotificationSettings::default();
-    settings.quiet_hours = wishes.quiet_hours.map(quiet::render);
+    settings.quiet_hours = wishes.quiet_hours.map(render_quiet_hours);
     settings.level = match wishes.level {
         NotifyLevel::All => NotificationLevel::All,
         NotifyLevel::Mentions => NotificationLevel::Mentions,
@@ -161,8 +165,20 @@ async fn put_settings(call: Call) -> Result<Response, Problem> {
             NotificationLevel::Mentions => NotifyLevel::Mentions,
             NotificationLevel::Nothing => NotifyLevel::Nothing,
         },
-        quiet_hours: settings.quiet_hours.map(|hours| quiet::parse(hours.0)).transpose()?,
+        quiet_hours: settings
+            .quiet_hours
+            .map(|LastWins(hours)| quiet::parse(&hours.from, &hours.to, hours.time_zone))
+            .transpose()?,
     };
     let committed = call.write(call.write_intent()?, PutNotifications { wishes }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn render_quiet_hours(hours: QuietHours) -> wire::QuietHours {
+    let time = |minute: u16| format!("{:02}:{:02}", minute / 60, minute % 60);
+    wire::QuietHours {
+        from: time(hours.from_minute),
+        to: time(hours.to_minute),
+        time_zone: hours.time_zone,
+    }
 }

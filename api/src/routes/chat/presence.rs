@@ -3,6 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::sync::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
 use quorate_state_machine::members::{CheckTyping, Typist};
 use quorate_state_machine::{Code, FindUsers, User, UserId, WhoAmI, fields};
 use serde_json::json;
@@ -14,7 +15,6 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 use crate::routes::accounts::users::NAME;
-use crate::sync::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
 
 pub(super) const PRESENCE: Parameter = Parameter::repeated(
     "presence",

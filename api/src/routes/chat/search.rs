@@ -5,6 +5,8 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_search::{ExcerptPart, Order, Rank, Request, SearchQuery, Suggestions};
+use quorate_service::error::Kind;
+use quorate_service::replica::Level;
 use quorate_state_machine::search::{GetHits, GetScope, Hit, Hits};
 use quorate_state_machine::{Code, RoomId, Seq};
 use serde_json::{Value, json};
@@ -14,12 +16,11 @@ use crate::http::cursor::{self, List};
 use crate::http::json::Object;
 use crate::http::operation::{Operation, Parameter};
 use crate::http::params::Params;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::render::message;
 use crate::render::time::parse_ms;
-use crate::replica::Level;
 use crate::routes::{Table, page_params, with_next_link};
 
 const LIST: List = List('s');
@@ -103,7 +104,9 @@ async fn search(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent.clone(), question).await?;
     let Hits { hits, more } = read.answer;
     for hit in hits.iter().filter(|hit| hit.as_admin) {
-        call.audit_read_of(intent.caller()?, Some(hit.message.room.clone()));
+        call.app
+            .audit
+            .note_read(&call, intent.caller()?, Some(hit.message.room.clone()));
     }
 
     // Build the cursor only from a returned message. The rank of any other suggestion could reveal what a redacted

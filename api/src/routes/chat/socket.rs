@@ -6,9 +6,9 @@ use axum::response::Response;
 use http::{Method, header};
 use hyper::upgrade::OnUpgrade;
 use quorate_client::wire::socket::{SocketFrame, SocketNews};
+use quorate_service::admission::concurrency::Class;
 
-use crate::admission::concurrency::Class;
-use crate::auth::authenticate;
+use crate::http::credentials;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::request::Call;
@@ -43,8 +43,8 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
     check_origin(&call.parts.headers)?;
     let caller = intent.authenticated(&call).await?.caller()?;
     // After the authentication above, this node's state contains the caller's session, if there is one.
-    let rate_key = authenticate::rate_key(&call.app, &call.parts.headers).await;
-    let limited_caller = authenticate::limited_caller(&call.app, &call.parts.headers).await;
+    let rate_key = credentials::rate_key(&call.app, &call.parts.headers).await;
+    let limited_caller = credentials::limited_caller(&call.app, &call.parts.headers).await;
     let place = call
         .app
         .concurrency
@@ -60,7 +60,7 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
         limited_caller,
         request_id: call.request_id.clone(),
     };
-    let withdrawn = crate::auth::revocation::root_token_revoked(&call.app, &call.parts.headers);
+    let withdrawn = crate::http::credentials::root_token_revoked(&call.app.accounts, &call.parts.headers);
     // Every HTTP/1.1 connection provides both extensions. A router that is called without a connection has neither.
     let extensions = &mut call.parts.extensions;
     if let (Some(connection), Some(upgrade)) = (extensions.get::<Upgrade>().cloned(), extensions.remove::<OnUpgrade>())

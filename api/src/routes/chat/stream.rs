@@ -6,18 +6,17 @@ use std::time::{Duration, Instant};
 use axum::response::Response;
 use http::HeaderValue;
 use quorate_client::wire;
+use quorate_service::admission::concurrency::Class;
+use quorate_service::replica::Level;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{GetChanges, GetPosition, GetRoom, Position, RoomChanges, RoomCursor, RoomId, Seq};
 
-use crate::admission::concurrency::Class;
-use crate::auth::authenticate;
 use crate::http::header_names::{LAST_EVENT_ID, X_LEVEL};
-use crate::http::headers;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, ReadIntent};
-use crate::replica::Level;
+use crate::http::{credentials, headers};
 use crate::routes::Table;
 use crate::streams::feed::{FIRST_ITEMS, Feed};
 
@@ -54,7 +53,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         (None, Some(seq)) => RoomCursor::AfterSeq(seq),
         (None, None) => RoomCursor::Now,
     };
-    let place = call.app.acquire_permit(Class::Stream, &call.parts.headers).await?;
+    let place = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
     let (
         FirstPage {
             room_id,
@@ -74,10 +73,10 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         app: Arc::clone(&call.app),
         room,
         caller,
-        origin: call.origin(false),
+        origin: call.app.audit.origin(&call, false),
         // A service streams for many users, so it is not treated as one caller. Otherwise its slow readers would delay
         // the others.
-        rate_key: authenticate::ordinary_caller(&call.app, &call.parts.headers).await,
+        rate_key: credentials::ordinary_caller(&call.app, &call.parts.headers).await,
         room_id,
         cursor,
         opened: position,

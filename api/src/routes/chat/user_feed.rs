@@ -6,6 +6,10 @@ use std::time::Duration;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
+use quorate_service::admission::concurrency::Class;
+use quorate_service::replica::Level;
+use quorate_service::sync::hub::{EncodedEvent, FRAME_BYTES, Reader, bytes_of, recent};
+use quorate_service::sync::presence::find;
 use quorate_state_machine::{
     Caller, Code, GetSummaries, GetSummary, ListInvitations, Position, Revision, RoomId, UserId, WhoAmI,
 };
@@ -14,7 +18,6 @@ use tokio::time::Instant;
 
 use super::moderation::render_invitation;
 use super::presence::PRESENCE;
-use crate::admission::concurrency::Class;
 use crate::http::cursor::{self, List};
 use crate::http::header_names::{LAST_EVENT_ID, X_LEVEL};
 use crate::http::json::Object;
@@ -23,14 +26,11 @@ use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::http::{checks, headers, response_budget};
+use crate::http::{checks, credentials, headers, response_budget};
 use crate::render::views;
-use crate::replica::Level;
 use crate::routes::{Table, with_next_link};
-use crate::streams::user_feed::encode::{EncodedEvent, FRAME_BYTES, bytes_of};
 use crate::streams::user_feed::subscription::{Batch, Start, Subscription};
-use crate::streams::user_feed::{Reader, problem, recent, run};
-use crate::sync::presence::find;
+use crate::streams::user_feed::{problem, run};
 
 const LIST: List = List('o');
 
@@ -136,7 +136,7 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
         at_least: who.position.revision,
     };
     // Fetch one extra room to find out whether there is another page.
-    let found = recent(&call.app, &reader, behind, limit as usize + 1).await;
+    let found = recent(&call.app.hub, &reader, behind, limit as usize + 1).await;
     let (position, mut found) = found.map_err(|trouble| problem(trouble, call.path_and_query()))?;
     let position = place.map_or(position, |place| place.position);
     let is_last = found.len() <= limit as usize;
@@ -216,7 +216,7 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
         level,
         watches,
     } = subscriber(&call, &params, resumed.or(given)).await?;
-    let place = call.app.acquire_permit(Class::Stream, &call.parts.headers).await?;
+    let place = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
     let start = Start {
         caller,
         user,

@@ -5,6 +5,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderValue};
 use quorate_client::wire;
+use quorate_service::replica::{Backup, Level};
 use quorate_state_machine::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
@@ -14,7 +15,6 @@ use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::render::time::format_ms;
-use crate::replica::{Backup, Level};
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
@@ -55,14 +55,19 @@ async fn begin(call: Call) -> Result<Response, Problem> {
     let intent = call.admin_intent(&params)?;
     let caller = read.caller()?;
     if let Err(problem) = call.check_root(&intent).await {
-        call.note_refused(Some(caller), (AuditAction::TakeBackup, Vec::new()), &problem);
+        let event = (AuditAction::TakeBackup, Vec::new());
+        call.app
+            .audit
+            .note_refused(&call, Some(caller), event, problem.refusal_code());
         return Err(problem);
     }
     let deadline = intent.deadline;
     let backup = call
         .administer(deadline, call.app.replica.begin_backup(level, deadline))
         .await?;
-    call.note_done(caller, (AuditAction::TakeBackup, Vec::new()));
+    call.app
+        .audit
+        .note_done(&call, caller, (AuditAction::TakeBackup, Vec::new()));
     let level = match level {
         Level::Linearizable => "linearizable",
         Level::Local | Level::Present => "local",
@@ -95,7 +100,7 @@ async fn piece(call: Call) -> Result<Response, Problem> {
 }
 
 fn render(backup: Backup) -> wire::Backup {
-    let file = |file: crate::replica::BackupFile| wire::BackupFile {
+    let file = |file: quorate_service::replica::BackupFile| wire::BackupFile {
         name: file.name,
         bytes: file.bytes,
     };

@@ -4,11 +4,12 @@ use std::fmt::Write;
 
 use axum::response::Response;
 use http::StatusCode;
+use quorate_service::error::Kind;
 use serde_json::json;
 
 use super::status::raft_state;
 use crate::http::operation::{Occurrence, Operation, Parameter};
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply;
 use crate::http::request::Call;
 use crate::routes::Table;

@@ -2,12 +2,12 @@
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
+use quorate_service::metrics::Metrics;
 
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::metrics::Metrics;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {

@@ -3,13 +3,13 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::replica::NewNode;
 use quorate_state_machine::audit::{AuditAction, AuditDetail};
 
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::request::Call;
 use crate::http::{checks, reply};
-use crate::replica::NewNode;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {

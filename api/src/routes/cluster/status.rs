@@ -3,6 +3,11 @@
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
+use quorate_service::admission::concurrency::Class;
+use quorate_service::error::Kind;
+use quorate_service::replica::{
+    ChangeKind, ChangeStep, ClusterNode, ClusterStatus, MembershipChange, NodeHash, RaftState, Replica, Verification,
+};
 use quorate_state_machine::Code;
 use quorate_state_machine::audit::{AuditAction, AuditDetail};
 use schemars::JsonSchema;
@@ -11,12 +16,9 @@ use serde::{Deserialize, Serialize};
 use crate::http::checks;
 use crate::http::header_names::{X_FOR_NODE, X_LEVEL};
 use crate::http::operation::Operation;
-use crate::http::problem::{Kind, Problem};
+use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::replica::{
-    ChangeKind, ChangeStep, ClusterNode, ClusterStatus, MembershipChange, NodeHash, RaftState, Replica, Verification,
-};
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
@@ -25,6 +27,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::read("/v1/cluster", "getCluster", "Show the cluster as this node sees it")
                 .description("Works without a quorum.")
+                .class(Class::Admin)
                 .without_min_position()
                 .responds::<wire::Cluster>(200),
             get,

@@ -1,6 +1,7 @@
 //! Parses a certificate and its key, and checks the certificate's validity period and host names.
 
 use quorate_client::tls::{explain, pem, provider};
+use quorate_service::address::authority;
 use rustls::Error;
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -10,7 +11,6 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 
 use super::reload::{Loaded, now_s};
-use crate::address::authority;
 
 /// The details of a certificate that the node needs in addition to the checks of the TLS library.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -105,7 +105,8 @@ impl<T: Send + Sync + 'static> Reloading<T> {
         }))
     }
 
-    /// Calls `show` with the current value, and again after each reload. Call this once, before [`Reloading::keep_current`].
+    /// Calls `show` with the current value, and again after each reload. Call this once, before
+    /// [`Reloading::keep_current`].
     pub fn observe(&self, show: impl Fn(&T) + Send + Sync + 'static) {
         self.on_change.get_or_init(|| Box::new(show))(&self.get());
     }

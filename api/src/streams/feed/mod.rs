@@ -25,19 +25,19 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use futures::future::BoxFuture;
+use quorate_service::admission::budget::{Events, LARGE_BYTES, Share};
+use quorate_service::admission::caller_permits::WorkPermit;
+use quorate_service::admission::concurrency::Permit;
+use quorate_service::admission::metered::query_limited;
+use quorate_service::admission::offload::run_blocking;
+use quorate_service::admission::rate_key::RateKey;
+use quorate_service::auth::revocation::session_ended;
+use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
 use quorate_state_machine::audit::Origin;
 use quorate_state_machine::{Caller, Code, GetChanges, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
 use tokio::time::Instant;
 
-use crate::admission::budget::{Events, LARGE_BYTES, Share};
-use crate::admission::caller_permits::WorkPermit;
-use crate::admission::concurrency::Permit;
-use crate::admission::offload::run_blocking;
-use crate::admission::rate_key::RateKey;
 use crate::app::App;
-use crate::auth::revocation::session_ended;
-use crate::http::dispatch::position_of;
-use crate::replica::{Level, ReadOptions, ReplicaError};
 use crate::streams::sse;
 use outlet::Outlet;
 use ring::{Chunk, Lookup, Page, Piece};
@@ -408,7 +408,7 @@ impl Run {
             level: Level::Local,
             min_position: None,
         };
-        let answered = match self.app.query_limited(&self.caller, changes, options, bytes_max).await {
+        let answered = match query_limited(&self.app.replica, &self.caller, changes, options, bytes_max).await {
             Ok(Some(answered)) => answered,
             Ok(None) => return Ok(QueryResult::TooLarge),
             Err(ReplicaError::NotReady(_) | ReplicaError::NoLeader | ReplicaError::Overloaded(_)) => {
@@ -417,8 +417,8 @@ impl Run {
             Err(_) => return Err(End::Silent),
         };
         // An admin may have left the room since the stream began, so check on every query.
-        self.is_audited =
-            answered.as_admin && (self.is_audited || self.app.note_stream(&self.caller, &self.origin, &self.room));
+        self.is_audited = answered.as_admin
+            && (self.is_audited || self.app.audit.note_stream(&self.caller, &self.origin, &self.room));
         let state = position_of(&answered);
         match answered.answer {
             Ok(page) => {

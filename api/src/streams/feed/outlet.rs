@@ -7,13 +7,13 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use prometheus::IntCounter;
+use quorate_service::admission::budget::Share;
 use quorate_state_machine::Position;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
 use super::ring::Piece;
 use super::{CHUNK_BYTES, End};
-use crate::admission::budget::Share;
 
 /// The capacity of the channel to the connection, in pieces. When it is full, the feed waits, and gives up after
 /// [`crate::Limits::slow_consumer_after`].

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use prometheus::IntGauge;
+use quorate_service::metrics::Metrics;
 use quorate_state_machine::{Position, Revision, RoomId};
 use tokio::sync::watch;
 
 use super::ring::{EncodedChanges, Lookup, Piece, Ring};
-use crate::metrics::Metrics;
 
 /// The maximum bytes of all tails. Beyond it, the tails of the longest-idle rooms are evicted, and readers that are
 /// behind there query the state. With 10,000 rooms, each gets 3 KiB, which is a few messages.

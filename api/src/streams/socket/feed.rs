@@ -4,21 +4,20 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use quorate_service::admission::budget::Share;
+use quorate_service::replica::{Level, ReadOptions, position_of};
+use quorate_service::sync::presence::find;
 use quorate_state_machine::{Position, WhoAmI};
 use tokio::time::Instant;
 
 use super::ROUTE;
 use super::session::SocketSession;
-use crate::admission::budget::Share;
-use crate::http::dispatch::position_of;
 use crate::http::problem::Problem;
 use crate::http::request::deadline_within;
-use crate::replica::{Level, ReadOptions};
 use crate::streams::feed::End;
-use crate::streams::user_feed::encode::{EncodedEvent, event_frame};
+use crate::streams::user_feed::encode::{self, event_frame};
 use crate::streams::user_feed::problem;
 use crate::streams::user_feed::subscription::{Batch, NextBatch, Start, Subscription};
-use crate::sync::presence::find;
 
 /// A future that starts a feed or waits for its next events. It resolves to the frames to send.
 pub(super) type NextStep = BoxFuture<'static, FeedStep>;
@@ -79,13 +78,13 @@ impl SocketSession {
                 }) => {
                     let mut frames: Vec<PendingFrame> = frames_of(batch).collect();
                     if is_due && frames.is_empty() {
-                        frames.push((event_frame(&EncodedEvent::bookmark(subscription.position())), None));
+                        frames.push((event_frame(&encode::bookmark(subscription.position())), None));
                     }
                     let goes_on = Some(ActiveFeed { id, subscription });
                     FeedStep { frames, feed: goes_on }
                 }
                 Err(End::Expired(state)) => FeedStep {
-                    frames: vec![(event_frame(&EncodedEvent::expired(state)), None)],
+                    frames: vec![(event_frame(&encode::expired(state)), None)],
                     feed: None,
                 },
                 Err(_) => {

@@ -6,18 +6,19 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Method;
 use quorate_client::wire::Mentions;
+use quorate_service::config::REQUEST_TIMEOUT_MAX_MS;
+use quorate_service::error::truncate_detail;
+use quorate_service::sync::presence::WATCHED_MAX;
 use quorate_state_machine::limits::KEY_BYTES_MAX;
 use quorate_state_machine::{Conditions, Idempotency, Position, Revision, SendMessages, fields};
 use serde::{Deserialize, Serialize};
 
-use crate::http::headers::{self, REQUEST_TIMEOUT_MAX_MS};
 use crate::http::json::bodies::{BatchPost, Files, MessageAttributes, Messages, PostBatch};
 use crate::http::json::lists::List;
 use crate::http::json::{self, non_null};
-use crate::http::problem::{Problem, quotable, truncate_detail};
+use crate::http::problem::{Problem, quotable};
 use crate::http::sending::MessagesToSend;
-use crate::http::{checks, fingerprint, percent};
-use crate::sync::presence::WATCHED_MAX;
+use crate::http::{checks, fingerprint, headers, percent};
 
 /// A parsed and validated request frame.
 #[derive(Debug)]

@@ -28,10 +28,10 @@ use futures::StreamExt;
 use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
 use hyper::upgrade::OnUpgrade;
+use quorate_service::admission::concurrency::Permit;
+use quorate_service::auth::revocation::session_ended;
 use tokio::time::Instant;
 
-use crate::admission::concurrency::Permit;
-use crate::auth::revocation::session_ended;
 use crate::streams::feed::shutdown;
 use close_reason::CloseReason;
 use feed::{FeedStep, NextStep, PendingFrame};

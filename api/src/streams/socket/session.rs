@@ -7,22 +7,22 @@ use std::time::Instant;
 
 use futures::FutureExt;
 use quorate_client::wire::socket::{Hello, SocketAnswer};
+use quorate_service::admission::budget::{LARGE_BYTES, Share};
+use quorate_service::admission::concurrency::{Class, Permit};
+use quorate_service::admission::offload::block_in_place_if;
+use quorate_service::admission::rate_key::RateKey;
+use quorate_service::replica::WriteOptions;
 use quorate_state_machine::apply::SendResponse;
 use quorate_state_machine::{Caller, Envelope, Position, SendMessages, SpaceId};
 use tokio::sync::SemaphorePermit;
 
 use super::ROUTE;
 use super::frame::{self, Frame, FrameRequest, RejectedFrame, SendRequest};
-use crate::admission::budget::{LARGE_BYTES, Share};
-use crate::admission::concurrency::{Class, Permit};
-use crate::admission::offload::block_in_place_if;
-use crate::admission::rate_key::RateKey;
 use crate::app::App;
-use crate::http::middleware::{self, AccessLog};
+use crate::http::middleware::AccessLog;
 use crate::http::problem::Problem;
 use crate::http::request::deadline_within;
 use crate::http::{body, sending};
-use crate::replica::WriteOptions;
 
 /// The caller of a WebSocket, and the socket's request id for logging.
 pub(crate) struct SocketSession {
@@ -103,7 +103,7 @@ impl SocketSession {
 
     /// Runs the checks that precede parsing. For a large frame, also takes a memory share and a processing permit.
     async fn prepare(&self, text: &str) -> Result<(Share, Option<SemaphorePermit<'_>>), Problem> {
-        middleware::check_rate(&self.app, self.rate_key.as_ref())?;
+        self.app.user_rate.check(self.rate_key.as_ref())?;
         self.app.concurrency.check_capacity(Class::Write)?;
         let bytes = body::expanded_bytes(text.as_bytes(), &self.app.limits);
         if bytes <= LARGE_BYTES {
@@ -132,7 +132,7 @@ impl SocketSession {
                 .concurrency
                 .try_acquire(Class::Write, self.limited_caller.as_ref())
         });
-        let place = match room {
+        let place = match room.map_err(Problem::from) {
             Ok(place) => place,
             Err(problem) => return Err(RejectedFrame { id: Some(id), problem }),
         };

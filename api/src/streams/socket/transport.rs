@@ -13,6 +13,9 @@ use futures::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use quorate_client::wire::socket::SocketAnswer;
+use quorate_service::admission::budget::Share;
+use quorate_service::admission::rate_key::RateKey;
+use quorate_service::config::Limits;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::WebSocketStream;
@@ -21,10 +24,7 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message, Utf8Bytes};
 
 use super::close_reason::CloseReason;
 use super::framing::Framing;
-use crate::admission::budget::Share;
-use crate::admission::rate_key::RateKey;
 use crate::app::App;
-use crate::config::Limits;
 use crate::http::body::Pace;
 
 /// The size of the read buffer. It holds about 50 small frames, and adds up to 256 MiB for 16,000 sockets.

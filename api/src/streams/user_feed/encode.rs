@@ -3,69 +3,50 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate_client::wire;
+use quorate_service::sync::hub::{EncodedEvent, Encoding};
+use quorate_service::sync::presence::PresenceChange;
 use quorate_state_machine::receipts::MemberReceipts;
-use quorate_state_machine::{FeedEvent, FeedEventBody, Message, Position, PrivateEvent, RoomChangeBody, Unread};
+use quorate_state_machine::{FeedEvent, FeedEventBody, Position, PrivateEvent, Unread};
 
 use crate::http::json::{self, Object};
 use crate::render::views;
 use crate::streams::sse;
 
-/// The approximate size of an event without its data: its name, position and framing.
-pub(crate) const FRAME_BYTES: usize = 96;
+pub(crate) const ENCODING: Encoding = Encoding {
+    event: encode,
+    typing,
+    presence,
+};
 
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct EncodedEvent {
-    pub(crate) event: &'static str,
-    /// The position at which a reader resumes after this event.
-    pub(crate) position: Position,
-    /// The event's data as JSON.
-    pub(crate) data: Bytes,
-}
-
-impl EncodedEvent {
-    /// Returns a bookmark, which says that all of the user's events up to `position` were delivered.
-    pub(crate) fn bookmark(position: Position) -> Self {
-        Self::of("bookmark", position, &serde_json::json!({ "rev": position.revision.0 }))
-    }
-
-    /// Returns the event that says that the reader's position has expired. The reader must start again from the
-    /// overview.
-    pub(crate) fn expired(state: Position) -> Self {
-        let data = serde_json::json!({ "rev": state.revision.0, "oldest": state.to_string() });
-        Self::of("expired", state, &data)
-    }
-
-    fn of(event: &'static str, position: Position, data: &serde_json::Value) -> Self {
-        Self {
-            event,
-            position,
-            data: sse::json(data).into(),
-        }
+/// Returns a bookmark, which says that all of the user's events up to `position` were delivered.
+pub(crate) fn bookmark(position: Position) -> EncodedEvent {
+    let data = sse::json(&serde_json::json!({ "rev": position.revision.0 })).into();
+    EncodedEvent {
+        event: "bookmark",
+        position,
+        data,
     }
 }
 
-/// Returns the approximate size of the events as sent to a reader.
-pub(crate) fn bytes_of(events: &[EncodedEvent]) -> usize {
-    events.iter().map(|event| FRAME_BYTES + event.data.len()).sum()
+/// Returns the event that says that the reader's position has expired. The reader must start again from the overview.
+pub(crate) fn expired(position: Position) -> EncodedEvent {
+    let data = sse::json(&serde_json::json!({ "rev": position.revision.0, "oldest": position.to_string() })).into();
+    EncodedEvent {
+        event: "expired",
+        position,
+        data,
+    }
 }
 
-/// Estimates the number of bytes that [`encode`] has to process.
-pub(super) fn work_bytes(news: &FeedEvent) -> usize {
-    let len = |text: &Option<String>| text.as_ref().map_or(0, String::len);
-    let of_message = |message: &Message| len(&message.text) + len(&message.attributes);
-    let contents = match &news.body {
-        FeedEventBody::Room { change, .. } => match change {
-            RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) => of_message(message),
-            RoomChangeBody::Room(room) => len(&room.attributes),
-            _ => 0,
-        },
-        FeedEventBody::Joined { summary, .. } => {
-            len(&summary.room.attributes) + summary.last_message.as_ref().map_or(0, of_message)
-        }
-        FeedEventBody::Profile(user) => len(&user.attributes),
-        _ => 0,
-    };
-    FRAME_BYTES + contents
+fn typing(room: &str, user: &str, typing: bool) -> Bytes {
+    sse::json(&serde_json::json!({ "room": room, "user": user, "typing": typing })).into()
+}
+
+pub(super) fn presence(change: &PresenceChange) -> Bytes {
+    let (state, status) = change.view.clone();
+    let user = change.name.as_ref().to_owned();
+    sse::json(&wire::Presence { user, state, status }).into()
 }
 
 /// Formats the event as a WebSocket frame.

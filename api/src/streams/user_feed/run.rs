@@ -6,13 +6,13 @@ use std::sync::Arc;
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use futures::future::BoxFuture;
+use quorate_service::admission::concurrency::Permit;
+use quorate_service::sync::hub::{EncodedEvent, FeedError};
 use quorate_state_machine::Position;
 use tokio::time::Instant;
 
-use super::FeedError;
-use super::encode::EncodedEvent;
+use super::encode;
 use super::subscription::{Batch, NextBatch, Start, Subscription};
-use crate::admission::concurrency::Permit;
 use crate::app::App;
 use crate::streams::feed::outlet::{self, Outlet};
 use crate::streams::feed::{End, shutdown_or_revoked};
@@ -122,7 +122,7 @@ impl Run {
     }
 
     fn bookmark(&mut self, position: Position) {
-        let EncodedEvent { event, data, .. } = EncodedEvent::bookmark(position);
+        let EncodedEvent { event, data, .. } = encode::bookmark(position);
         self.outlet.write(position, |frames| {
             sse::encoded_frame(frames, event, Some(position), &data)
         });
@@ -138,7 +138,7 @@ impl Run {
                 sse::feed_slow_consumer(&mut frame, self.outlet.sent());
             }
             End::Expired(state) => {
-                let EncodedEvent { event, data, .. } = EncodedEvent::expired(state);
+                let EncodedEvent { event, data, .. } = encode::expired(state);
                 sse::encoded_frame(&mut frame, event, None, &data);
             }
             End::Silent | End::Gone | End::Deleted(_) => return None,

@@ -5,21 +5,22 @@
 
 use std::sync::Arc;
 
+use quorate_service::admission::budget::{Events, LARGE_BYTES, Share};
+use quorate_service::admission::offload::run_blocking;
+use quorate_service::admission::rate_key::RateKey;
+use quorate_service::replica::ReplicaError;
+use quorate_service::sync::hub::{
+    self, CatchUp, EncodedEvent, EventBatch, EventReceiver, FeedError, Listen, RETRY_AFTER, Reader, bytes_of,
+};
+use quorate_service::sync::presence::Watch;
 use quorate_state_machine::{Caller, Code, Position, Revision, UserId};
 use tokio::sync::mpsc::error::TryRecvError;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::encode::{EncodedEvent, bytes_of, encode};
-use super::index::{EventBatch, EventReceiver};
-use super::{CatchUp, FeedError, Listen, RETRY_AFTER, Reader};
-use crate::admission::budget::{Events, LARGE_BYTES, Share};
-use crate::admission::offload::run_blocking;
-use crate::admission::rate_key::RateKey;
+use super::encode::{encode, presence};
 use crate::app::App;
-use crate::replica::ReplicaError;
 use crate::streams::feed::End;
-use crate::sync::presence::Watch;
 
 pub(crate) struct Subscription {
     pub(super) app: Arc<App>,
@@ -139,7 +140,12 @@ impl Subscription {
     /// Returns the current presence of the watched users as events.
     pub(crate) fn presence_events(&self) -> Vec<EncodedEvent> {
         let present = self.watch.as_ref().map(Watch::current).unwrap_or_default();
-        present.into_iter().map(|change| change.encode(self.position)).collect()
+        let event = |change| EncodedEvent {
+            event: "presence",
+            position: self.position,
+            data: presence(change),
+        };
+        present.iter().map(event).collect()
     }
 
     pub(crate) fn position(&self) -> Position {
@@ -194,7 +200,7 @@ impl Subscription {
             () = tokio::time::sleep_until(due) => {}
         }
         // Read the position first, so that draining the queue covers it.
-        let told = super::emitted_position(&self.app).await;
+        let told = hub::emitted_position(&self.app.hub).await;
         let batch = self.recv_batch(None);
         if let Some(told) = told
             && self.is_drained
@@ -224,7 +230,7 @@ impl Subscription {
             user: self.user,
             at_least,
         };
-        let caught = super::catch_up(&self.app, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
+        let caught = hub::catch_up(&self.app.hub, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
         let mut missed = caught.map(Missed::of);
         missed.take_if(|missed| !self.reserve(&mut missed.batch));
         Ok(missed.map(|missed| self.take(missed)))
@@ -243,12 +249,11 @@ impl Subscription {
                 at_least,
             };
             // Wait for the index first, so that no permit is held while it is rebuilt.
-            let deadline = std::time::Instant::now() + app.limits.request_timeout;
-            drop(super::lock_index_for(&app, &reader, deadline).await?);
+            hub::wait_for_index(&app.hub, &reader).await?;
             let _turn = app.long_work.acquire_for_backlog(&rate_key, &app.responses).await;
             // No limit is needed here, because the state machine ends a page at 256 KiB.
             let read = async {
-                let caught = super::catch_up(&app, &reader, position, stays, usize::MAX).await;
+                let caught = hub::catch_up(&app.hub, &reader, position, stays, usize::MAX).await;
                 caught.map(|caught| Missed::of(caught.expect("the query has no byte limit")))
             };
             let mut missed = run_blocking(read).await?;

@@ -1,9 +1,9 @@
 //! Tests files through the Rust client, over real sockets.
 
 use quorate_api::ApiConfig;
-use quorate_api::replica::ReplicaError;
 use quorate_client::wire::Post;
 use quorate_client::{Client, Level, Options, PageFrom, Upload};
+use quorate_service::replica::ReplicaError;
 use serde_json::json;
 
 use super::ANN;

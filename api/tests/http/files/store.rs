@@ -8,8 +8,8 @@ use std::sync::Mutex;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
-use quorate_api::file_store::{FileStore, Pieces, PutError};
-use quorate_api::replica::ReplicaError;
+use quorate_service::files::store::{FileStore, Pieces, PutError};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::contents::{Content, Digest};
 use sha2::{Digest as _, Sha256};
 

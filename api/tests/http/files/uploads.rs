@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::body::Body;
 use futures::{StreamExt, stream};
 use quorate_api::ApiConfig;
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 
 use super::{ANN, BOB, upload};
 use crate::harness::Node;

@@ -5,7 +5,7 @@ use std::fmt;
 use axum::body::Body;
 use http::Request;
 use quorate_api::Limits;
-use quorate_api::replica::{AdminError, NodeStatus, ReplicaError};
+use quorate_service::replica::{AdminError, NodeStatus, ReplicaError};
 
 use super::fixture::Fixture;
 use crate::harness::request;

@@ -3,7 +3,7 @@
 
 use http_body_util::BodyExt;
 use quorate_api::ApiConfig;
-use quorate_api::replica::Verification;
+use quorate_service::replica::Verification;
 use serde_json::{Map, Value, json};
 use tower::ServiceExt;
 

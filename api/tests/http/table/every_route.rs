@@ -1,7 +1,7 @@
 //! Generates the refusals that all routes share, by putting one error into each route's valid request. The cases are
 //! derived from the OpenAPI document, so a new parameter, header or field is tested automatically.
 
-use quorate_api::replica::{AdminError, RaftState, ReplicaError};
+use quorate_service::replica::{AdminError, RaftState, ReplicaError};
 use serde_json::{Map, Value, json};
 
 use super::NOWHERE;

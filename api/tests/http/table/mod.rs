@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 
 use axum::body::Body;
 use quorate_api::ApiConfig;
-use quorate_api::replica::Replica;
+use quorate_service::replica::Replica;
 use quorate_state_machine::MemoryView;
 use quorate_state_machine::keys::Key;
 use serde_json::Value;
@@ -291,7 +291,7 @@ async fn a_valid_request_is_not_refused() {
     let world = fixture().await;
     for route in routes(world).await {
         let node = world.node(ApiConfig::default());
-        node.replica.admin.lock().unwrap().verification = Some(quorate_api::replica::Verification {
+        node.replica.admin.lock().unwrap().verification = Some(quorate_service::replica::Verification {
             index: 7,
             revision: 3,
             nodes: Vec::new(),

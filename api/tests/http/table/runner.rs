@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use quorate_api::replica::ReplicaError;
 use quorate_api::{Accounts, ApiConfig, Limits};
+use quorate_service::replica::ReplicaError;
 
 use super::case::{Case, Fault};
 use super::fixture::Fixture;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use serde_json::{Value, json};
 
 use super::{Socket, problem};

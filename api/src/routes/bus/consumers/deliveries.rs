@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::auth::token;
 use quorate_state_machine::changes::ChangeView;
 use quorate_state_machine::consumers::{
     Delivery, DeliveryId, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries, Taken, VISIBILITY_MS,
@@ -12,7 +13,6 @@ use quorate_state_machine::consumers::{
 use quorate_state_machine::{Caller, Conditions, Position, fields};
 
 use super::{check_range, contents, parse_list, render_lost};
-use crate::auth::token;
 use crate::bus::poll::{self, Poll};
 use crate::bus::{acks, scope_of};
 use crate::http::header_names::IDEMPOTENCY_KEY;

@@ -1,0 +1,355 @@
+//! Limits the bytes that a node holds in memory for its callers, in total and per caller.
+//!
+//! Small requests count only against the total, so that they need no look-up of their caller. Large requests together
+//! get three quarters of the total, and those of one caller a quarter. Two exceptions let every valid request succeed:
+//! a body that has one of these limits to itself may exceed it, and an oversized response counts as a quarter.
+//!
+//! Streams are not refused. They wait until there is space, and then count the bytes that they have read.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use prometheus::IntCounter;
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+
+use crate::admission::rate_key::RateKey;
+use crate::config::Limits;
+use crate::error::{Error, Kind};
+use crate::metrics::Metrics;
+
+/// A longer body or response is "large": it counts against its caller's share and is processed off the runtime's worker
+/// threads.
+pub const LARGE_BYTES: usize = 32 << 10;
+/// The number of extra copies of a body until the response is sent: the command, and the command's encoding.
+pub const BODY_COPIES: usize = 2;
+/// The maximum number of concurrent responses that exceed a caller's quarter, at most one per caller. The largest page
+/// is 220 MiB.
+const OVERSIZED_ANSWERS_MAX: usize = 2;
+/// A caller's streams wait while the caller holds 1/32 of the budget. So it takes eight callers to block all streams.
+const CALLER_STREAMS_DIVISOR: usize = 32;
+
+/// A limit on the bytes that a node holds for either request bodies or responses.
+#[derive(Clone)]
+pub struct Budget(Arc<Inner>);
+
+struct Inner {
+    /// Held for a few additions, never across an await.
+    used: Mutex<Used>,
+    bytes_max: usize,
+    /// The maximum number of oversized shares. If 0, a share that exceeds a quarter counts in full.
+    oversized_max: usize,
+    /// Wakes the streams that wait for space.
+    freed: Notify,
+    /// One permit. See [`Budget::grow_expanded`].
+    expanded: Arc<Semaphore>,
+    refused: IntCounter,
+    what: &'static str,
+}
+
+#[derive(Default)]
+struct Used {
+    all: usize,
+    large: usize,
+    /// The part of `large` that streams hold.
+    streams: usize,
+    /// The callers that hold an oversized response.
+    oversized: Vec<Option<RateKey>>,
+    /// The bytes held per caller. It has at most one entry per active large request.
+    by_caller: HashMap<RateKey, usize>,
+}
+
+/// Bytes reserved from a [`Budget`], released on drop. The default is the empty share of a small request.
+#[derive(Default)]
+pub struct Share {
+    budget: Option<Budget>,
+    bytes: usize,
+    is_large: bool,
+    is_oversized: bool,
+    events: Option<Events>,
+    caller: Option<RateKey>,
+    expanded: Option<OwnedSemaphorePermit>,
+}
+
+/// The kind of events that a stream holds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Events {
+    /// Events that were built or copied for this stream.
+    Own,
+    /// Events that all readers of a room share. They count only against the caller's share, so that many readers do not
+    /// fill the budget.
+    Shared,
+}
+
+impl Budget {
+    pub(crate) fn of_bodies(limits: &Limits, metrics: &Metrics) -> Self {
+        Self::new(limits.bodies_bytes_max, 0, "request bodies", "body_bytes", metrics)
+    }
+
+    /// Creates the budget that divides the share of unauthenticated callers among their addresses.
+    pub(crate) fn of_anonymous_bodies(limits: &Limits, metrics: &Metrics) -> Self {
+        Self::new(limits.bodies_bytes_max / 4, 0, "request bodies", "body_bytes", metrics)
+    }
+
+    pub fn of_responses(limits: &Limits, metrics: &Metrics) -> Self {
+        let bytes_max = limits.answers_bytes_max;
+        Self::new(bytes_max, OVERSIZED_ANSWERS_MAX, "responses", "answer_bytes", metrics)
+    }
+
+    fn new(bytes_max: usize, oversized_max: usize, what: &'static str, label: &str, metrics: &Metrics) -> Self {
+        Self(Arc::new(Inner {
+            used: Mutex::default(),
+            bytes_max,
+            oversized_max,
+            freed: Notify::new(),
+            expanded: Arc::new(Semaphore::new(1)),
+            refused: metrics.refused.with_label_values(&[label]),
+            what,
+        }))
+    }
+
+    /// Grows the share to a total of `bytes`. Fails with 429 if there is no space.
+    pub fn grow(&self, share: &mut Share, bytes: usize) -> Result<(), Error> {
+        let (bytes_max, quarter) = (self.0.bytes_max, self.0.bytes_max / 4);
+        let is_oversized = self.0.oversized_max > 0 && share.is_large && bytes > quarter && bytes <= bytes_max;
+        let becomes_oversized = is_oversized && !share.is_oversized;
+        let more = if is_oversized { quarter } else { bytes }.saturating_sub(share.bytes);
+        if more == 0 && !becomes_oversized {
+            return Ok(());
+        }
+        let mut used = self.used();
+        let own = share.caller.as_ref().and_then(|caller| used.by_caller.get(caller));
+        let exceeds = |held: usize, bound: usize| held > share.bytes && held.saturating_add(more) > bound;
+        if own.is_some_and(|own| exceeds(*own, quarter)) {
+            return Err(self.refuse(" for this caller"));
+        }
+        if more > bytes_max.saturating_sub(used.all) || share.is_large && exceeds(used.large, 3 * quarter) {
+            return Err(self.refuse(""));
+        }
+        if becomes_oversized {
+            if used.oversized.len() >= self.0.oversized_max || used.oversized.contains(&share.caller) {
+                return Err(self.refuse(""));
+            }
+            used.oversized.push(share.caller.clone());
+            share.is_oversized = true;
+        }
+        self.add(&mut used, share, more);
+        Ok(())
+    }
+
+    /// Counts events that a stream has read after waiting for space.
+    pub fn hold(&self, caller: &Option<RateKey>, bytes: usize) -> Share {
+        let mut share = Share::large(caller.clone());
+        share.events = Some(Events::Own);
+        self.add(&mut self.used(), &mut share, bytes);
+        share
+    }
+
+    /// Counts events that a stream received without waiting. Returns `None` if there is no space; the stream must then
+    /// drop them.
+    pub fn try_hold(&self, caller: &Option<RateKey>, bytes: usize, events: Events) -> Option<Share> {
+        let mut share = Share::large(caller.clone());
+        share.events = Some(events);
+        let mut used = self.used();
+        if !self.has_caller_space(&used, caller) || events == Events::Own && !self.has_stream_space(&used) {
+            return None;
+        }
+        self.add(&mut used, &mut share, bytes);
+        Some(share)
+    }
+
+    /// Waits until the caller's streams may read more.
+    pub(crate) async fn wait_for_caller_space(&self, caller: &Option<RateKey>) {
+        self.wait_until(|used| self.has_caller_space(used, caller)).await;
+    }
+
+    /// Waits until streams may read more.
+    pub(crate) async fn wait_for_stream_space(&self) {
+        self.wait_until(|used| self.has_stream_space(used)).await;
+    }
+
+    fn has_caller_space(&self, used: &Used, caller: &Option<RateKey>) -> bool {
+        let own = caller.as_ref().and_then(|caller| used.by_caller.get(caller));
+        own.is_none_or(|own| *own < self.0.bytes_max / CALLER_STREAMS_DIVISOR)
+    }
+
+    fn has_stream_space(&self, used: &Used) -> bool {
+        let quarter = self.0.bytes_max / 4;
+        used.streams <= quarter && used.large <= 3 * quarter
+    }
+
+    async fn wait_until(&self, holds: impl Fn(&Used) -> bool) {
+        loop {
+            // Register before the check, so that no wake-up is missed.
+            let freed = self.0.freed.notified();
+            if holds(&self.used()) {
+                return;
+            }
+            freed.await;
+        }
+    }
+
+    fn add(&self, used: &mut Used, share: &mut Share, more: usize) {
+        share.update_totals(used, |sum| *sum += more);
+        if let Some(caller) = &share.caller {
+            *used.by_caller.entry(caller.clone()).or_default() += more;
+        }
+        share.budget.get_or_insert_with(|| self.clone());
+        share.bytes += more;
+    }
+
+    /// Like `grow`, but also counts `copies` copies for a large request. The copies count only up to a caller's
+    /// quarter, so that they alone never cause the refusal of a request that fits.
+    pub fn grow_with_copies(&self, share: &mut Share, bytes: usize, copies: usize) -> Result<(), Error> {
+        let copies = if share.is_large { copies } else { 0 };
+        let with_copies = bytes.saturating_mul(1 + copies).min(self.0.bytes_max / 4);
+        self.grow(share, bytes.max(with_copies))
+    }
+
+    /// Like `grow`, for a body whose canonical form has `bytes` bytes. Only one body at a time may expand far beyond
+    /// the body size limit, because the log, the peer connections and the state each copy it again.
+    pub fn grow_expanded(&self, share: &mut Share, bytes: usize, limits: &Limits) -> Result<(), Error> {
+        if bytes > limits.body_bytes_max.saturating_add(limits.body_bytes_max / 4) {
+            let permit = Arc::clone(&self.0.expanded).try_acquire_owned();
+            share.expanded = Some(permit.map_err(|_| self.refuse(""))?);
+        }
+        self.grow_with_copies(share, bytes, BODY_COPIES)
+    }
+
+    fn refuse(&self, whose: &str) -> Error {
+        self.0.refused.inc();
+        let detail = format!("this node holds too many bytes of {}{whose} already", self.0.what);
+        Error::new(Kind::Overloaded, detail)
+    }
+
+    fn used(&self) -> MutexGuard<'_, Used> {
+        self.0.used.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+impl Share {
+    /// Returns an empty share for a large request. `None` means root, which has no per-caller limit.
+    pub fn large(caller: Option<RateKey>) -> Self {
+        Self {
+            budget: None,
+            bytes: 0,
+            is_large: true,
+            is_oversized: false,
+            events: None,
+            caller,
+            expanded: None,
+        }
+    }
+
+    pub fn is_large(&self) -> bool {
+        self.is_large
+    }
+
+    /// Applies `change` to each node-wide total that includes this share.
+    fn update_totals(&self, used: &mut Used, change: impl Fn(&mut usize)) {
+        if self.events == Some(Events::Shared) {
+            return;
+        }
+        change(&mut used.all);
+        if self.is_large {
+            change(&mut used.large);
+        }
+        if self.events.is_some() {
+            change(&mut used.streams);
+        }
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        let Some(budget) = &self.budget else { return };
+        let mut used = budget.used();
+        self.update_totals(&mut used, |sum| *sum -= self.bytes);
+        if self.is_oversized {
+            used.oversized.retain(|caller| *caller != self.caller);
+        }
+        if let Some((caller, own)) = self
+            .caller
+            .as_ref()
+            .and_then(|caller| used.by_caller.remove_entry(caller))
+            && own > self.bytes
+        {
+            used.by_caller.insert(caller, own - self.bytes);
+        }
+        drop(used);
+        if self.is_large {
+            budget.0.freed.notify_waiters();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use prometheus::Registry;
+    use quorate_state_machine::UserId;
+
+    use super::*;
+
+    #[test]
+    fn a_caller_gets_a_quarter_and_small_requests_keep_one() {
+        let budget = Budget::new(400, 0, "bytes", "bytes", &Metrics::new(Registry::new()));
+        let take = |mut share: Share, bytes| budget.grow(&mut share, bytes).map(|()| share);
+        let of = |user| Share::large(Some(RateKey::User(UserId(user))));
+        let held = [(of(1), 60), (of(1), 40), (of(2), 150)].map(|(share, bytes)| take(share, bytes).unwrap());
+        assert!(take(of(1), 1).is_err() && take(of(2), 1).is_err());
+        assert!(take(Share::large(None), 50).is_ok() && take(Share::large(None), 51).is_err());
+        assert!(take(Share::default(), 150).is_ok() && take(Share::default(), 151).is_err());
+        drop(held);
+        assert!(take(of(1), 400).is_ok() && take(of(1), 401).is_err());
+        assert!(budget.used().by_caller.is_empty());
+    }
+
+    fn user(user: u64) -> Option<RateKey> {
+        Some(RateKey::User(UserId(user)))
+    }
+
+    #[test]
+    fn only_one_body_at_a_time_grows_far_beyond_the_longest() {
+        let limits = Limits::default();
+        let budget = Budget::of_bodies(&limits, &Metrics::new(Registry::new()));
+        let take = |caller, mib: usize| {
+            let mut share = Share::large(user(caller));
+            budget.grow_expanded(&mut share, mib << 20, &limits).map(|()| share)
+        };
+        let first = take(1, 15).unwrap();
+        assert!(take(2, 6).is_err() && take(2, 5).is_ok());
+        drop(first);
+        assert!(take(2, 6).is_ok());
+    }
+
+    #[test]
+    fn an_oversized_answer_counts_as_a_quarter_and_there_are_few() {
+        let budget = Budget::new(400, 2, "bytes", "bytes", &Metrics::new(Registry::new()));
+        let take = |caller, bytes| {
+            let mut share = Share::large(caller);
+            budget.grow(&mut share, bytes).map(|()| share)
+        };
+        assert!(take(user(1), 401).is_err());
+        let first = take(user(1), 400).unwrap();
+        assert!(take(user(1), 1).is_err());
+        let _second = take(None, 101).unwrap();
+        assert!(take(user(2), 100).is_ok() && take(user(2), 101).is_err());
+        drop(first);
+        assert!(take(user(2), 101).is_ok() && take(None, 101).is_err());
+    }
+
+    #[test]
+    fn streams_wait_for_the_per_caller_and_the_total_budget() {
+        let budget = Budget::new(3200, 2, "bytes", "bytes", &Metrics::new(Registry::new()));
+        let _shared = budget.try_hold(&user(1), 3200, Events::Shared).unwrap();
+        assert!(budget.try_hold(&user(1), 1, Events::Shared).is_none());
+        assert!(budget.wait_for_caller_space(&user(1)).now_or_never().is_none());
+        let own = budget.try_hold(&user(2), 801, Events::Own).unwrap();
+        assert!(budget.try_hold(&user(3), 1, Events::Own).is_none());
+        assert!(budget.try_hold(&user(3), 1, Events::Shared).is_some());
+        let mut waiting = Box::pin(budget.wait_for_stream_space());
+        assert!(waiting.as_mut().now_or_never().is_none());
+        drop(own);
+        assert!(waiting.now_or_never().is_some());
+    }
+}

@@ -1,0 +1,284 @@
+//! Limits the number of concurrent requests in each class. Every class has its own permits, so reads that wait for a
+//! majority cannot block writes, and neither can block administrative requests.
+//!
+//! Requests do not wait for a permit. If none is free, the request is refused and the client retries on any node.
+//!
+//! The first half of a class's permits is open to everyone, so the caller usually need not be looked up. A single
+//! caller can take at most a quarter of the second half.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+
+use prometheus::{IntCounter, IntGauge};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use crate::admission::budget::Share;
+use crate::admission::rate_key::RateKey;
+use crate::config::Limits;
+use crate::error::{Error, Kind};
+use crate::metrics::{GaugeGuard, Metrics};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Class {
+    Read,
+    Write,
+    /// Cluster and backup routes. They are separate so that an operator can still act during an overload.
+    Admin,
+    /// Long polls, which wait for a lock or for new events.
+    Wait,
+    /// Open event streams.
+    Stream,
+    /// Open WebSockets. The requests sent over them use write permits.
+    Socket,
+    /// Request bodies that did not arrive with their headers. They are separate from writes, so that slow bodies block
+    /// only other slow bodies.
+    Body,
+    /// File transfers, which may take hours.
+    Upload,
+    Download,
+}
+
+impl Class {
+    /// Returns the class's label in metrics.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Read => "reads",
+            Self::Write => "writes",
+            Self::Admin => "administration",
+            Self::Wait => "waits",
+            Self::Stream => "streams",
+            Self::Socket => "sockets",
+            Self::Body => "bodies",
+            Self::Upload => "uploads",
+            Self::Download => "downloads",
+        }
+    }
+
+    /// Returns the words that complete "too many … on this node".
+    fn plural(self) -> &'static str {
+        match self {
+            Self::Read => "reads in progress",
+            Self::Write => "writes in progress",
+            Self::Admin => "administrative requests in progress",
+            Self::Wait => "waiting requests",
+            Self::Stream => "open streams",
+            Self::Socket => "open sockets",
+            Self::Body => "request bodies being received",
+            Self::Upload => "uploads in progress",
+            Self::Download => "downloads in progress",
+        }
+    }
+
+    const ALL: [Self; 9] = [
+        Self::Read,
+        Self::Write,
+        Self::Admin,
+        Self::Wait,
+        Self::Stream,
+        Self::Socket,
+        Self::Body,
+        Self::Upload,
+        Self::Download,
+    ];
+}
+
+/// A node's permits for all classes.
+pub struct ConcurrencyLimiter {
+    /// One pool for each class, in the order of `Class::ALL`.
+    classes: [Pool; Class::ALL.len()],
+}
+
+struct Pool {
+    free: Arc<Semaphore>,
+    taken: IntGauge,
+    refused: IntCounter,
+    /// Per-caller limits apply once no more than this many permits are free.
+    shared: usize,
+    counts: Counts,
+}
+
+/// The number of shared permits that each caller holds. There are never more entries than permits. The lock is held for
+/// one lookup, never across an await.
+type Counts = Arc<Mutex<HashMap<RateKey, usize>>>;
+
+/// The minimum number of callers that it takes to use up the shared permits.
+const CALLERS_MIN: usize = 4;
+
+/// A permit for one request, released when it is dropped.
+pub struct Permit {
+    _permit: OwnedSemaphorePermit,
+    _counted: GaugeGuard,
+    caller: Option<(Counts, RateKey)>,
+    /// The share of the body budget that a request holds while it waits with its body in memory.
+    pub memory: Option<Waiting>,
+}
+
+/// The budget shares that a request with a small body holds while it waits.
+pub struct Waiting {
+    pub of_caller: Share,
+    /// Set only if the request has no valid token.
+    pub of_address: Option<Share>,
+}
+
+impl Pool {
+    fn counts_callers(&self) -> bool {
+        (1..=self.shared).contains(&self.free.available_permits())
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        let Some((counts, caller)) = self.caller.take() else {
+            return;
+        };
+        let mut counts = counts.lock().expect("nothing panics while it holds the lock");
+        if let Some(count @ 2..) = counts.remove(&caller) {
+            counts.insert(caller, count - 1);
+        }
+    }
+}
+
+impl ConcurrencyLimiter {
+    pub(crate) fn new(limits: &Limits, metrics: &Metrics) -> Self {
+        let classes = Class::ALL.map(|class| {
+            let places = match class {
+                Class::Read => limits.reads_max,
+                Class::Write => limits.writes_max,
+                Class::Admin => limits.admin_max,
+                Class::Wait => limits.waits_max,
+                Class::Stream => limits.streams_max,
+                Class::Socket => limits.sockets_max,
+                Class::Body => limits.bodies_max,
+                Class::Upload => limits.uploads_max,
+                Class::Download => limits.downloads_max,
+            };
+            Pool {
+                free: Arc::new(Semaphore::new(places)),
+                taken: match class {
+                    // Streams have their own gauge, which existing dashboards use.
+                    Class::Stream => metrics.streams.clone(),
+                    _ => metrics.in_flight.with_label_values(&[class.label()]),
+                },
+                refused: metrics.refused.with_label_values(&[class.label()]),
+                shared: match class {
+                    // `files::transfer_slots` applies the per-caller limits for these.
+                    Class::Upload | Class::Download => 0,
+                    _ => places / 2,
+                },
+                counts: Counts::default(),
+            }
+        });
+        Self { classes }
+    }
+
+    /// Returns whether the per-caller limits of this class apply at the moment.
+    pub(crate) fn counts_callers(&self, class: Class) -> bool {
+        self.pool(class).counts_callers()
+    }
+
+    fn pool(&self, class: Class) -> &Pool {
+        &self.classes[class as usize]
+    }
+
+    /// Takes a permit, or fails with 429. `caller` is `None` for a caller that may use all permits.
+    pub fn try_acquire(&self, class: Class, caller: Option<&RateKey>) -> Result<Permit, Error> {
+        let seats = self.pool(class);
+        let caller = caller.filter(|_| seats.counts_callers());
+        let Ok(seat) = Arc::clone(&seats.free).try_acquire_owned() else {
+            seats.refused.inc();
+            return Err(full(class));
+        };
+        if let Some(caller) = caller {
+            let mut counts = seats.counts.lock().expect("nothing panics while it holds the lock");
+            let count = counts.entry(caller.clone()).or_default();
+            if *count >= seats.shared.div_ceil(CALLERS_MIN) {
+                seats.refused.inc();
+                let detail = format!("this caller has too many {} on this node", class.plural());
+                // Close the connection, or the connections of refused requests would fill the node instead.
+                return Err(Error {
+                    closes_connection: true,
+                    ..Error::new(Kind::Overloaded, detail)
+                });
+            }
+            *count += 1;
+        }
+        Ok(Permit {
+            _permit: seat,
+            _counted: GaugeGuard::new(&seats.taken),
+            caller: caller.map(|caller| (Arc::clone(&seats.counts), caller.clone())),
+            memory: None,
+        })
+    }
+
+    /// Fails with 429 if no permit is free, without taking one. This refuses a request before any work is done for it.
+    pub fn check_capacity(&self, class: Class) -> Result<(), Error> {
+        let seats = self.pool(class);
+        if seats.free.available_permits() > 0 {
+            return Ok(());
+        }
+        seats.refused.inc();
+        Err(full(class))
+    }
+}
+
+fn full(class: Class) -> Error {
+    Error::new(Kind::Overloaded, format!("too many {} on this node", class.plural()))
+}
+
+#[cfg(test)]
+mod tests {
+    use prometheus::Registry;
+
+    use super::*;
+
+    #[test]
+    fn one_full_class_leaves_all_others_open() {
+        let limits = Limits {
+            reads_max: 1,
+            writes_max: 1,
+            admin_max: 1,
+            waits_max: 1,
+            streams_max: 1,
+            sockets_max: 1,
+            bodies_max: 1,
+            uploads_max: 1,
+            downloads_max: 1,
+            ..Limits::default()
+        };
+        for full in Class::ALL {
+            let metrics = Metrics::new(Registry::new());
+            let places = ConcurrencyLimiter::new(&limits, &metrics);
+            let held = places.try_acquire(full, None).ok().unwrap();
+            assert_eq!(places.check_capacity(full).unwrap_err().kind, Kind::Overloaded);
+            for class in Class::ALL {
+                assert_eq!(
+                    places.try_acquire(class, None).is_ok(),
+                    class != full,
+                    "{class:?} beside {full:?}"
+                );
+                let refused = metrics.refused.with_label_values(&[class.label()]).get();
+                assert_eq!(refused, if class == full { 2 } else { 0 });
+            }
+            drop(held);
+            assert!(places.try_acquire(full, None).is_ok());
+        }
+    }
+
+    #[test]
+    fn a_caller_gets_a_quarter_of_the_second_half() {
+        let limits = Limits {
+            reads_max: 16,
+            ..Limits::default()
+        };
+        let places = ConcurrencyLimiter::new(&limits, &Metrics::new(Registry::new()));
+        let all = |caller: Option<RateKey>| -> Vec<Permit> {
+            std::iter::from_fn(|| places.try_acquire(Class::Read, caller.as_ref()).ok()).collect()
+        };
+        let user = |id| Some(RateKey::User(quorate_state_machine::UserId(id)));
+        let held = [user(1), user(2), Some(RateKey::Anonymous), user(1), None].map(all);
+        assert_eq!(held.each_ref().map(Vec::len), [10, 2, 2, 0, 2]);
+        drop(held);
+        assert!(places.pool(Class::Read).counts.lock().unwrap().is_empty());
+        assert_eq!(all(None).len(), 16);
+    }
+}

@@ -1,0 +1,12 @@
+//! Whether the node has capacity for a request: concurrency limits, memory budgets, rate limits and fair queues.
+
+pub mod budget;
+pub mod caller_permits;
+pub mod client_address;
+pub mod concurrency;
+pub(crate) mod fair_queue;
+pub mod metered;
+pub mod offload;
+pub mod rate_key;
+pub mod rate_limit;
+pub mod user_rate;

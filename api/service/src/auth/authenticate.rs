@@ -1,0 +1,115 @@
+//! Identifies the caller outside of commands and queries, for authentication and for per-caller limits.
+//!
+//! An argument `claimed` is the caller that a request's credentials name, or `None` if they name nobody.
+
+use std::time::Instant;
+
+use quorate_state_machine::{Caller, Code, GetPosition, Me, UserRole, WhoAmI};
+
+use crate::admission::concurrency::{Class, Permit};
+use crate::admission::rate_key::RateKey;
+use crate::context::Request;
+use crate::error::Error;
+use crate::replica::{Level, ReadOptions, ReplicaError, deadline_with_slack};
+use crate::service::Service;
+
+impl Service {
+    /// Fails if the caller is unknown. For requests that run no command or query, which would check this.
+    ///
+    /// A caller that this node knows is accepted without a quorum. An unknown caller is checked again with a
+    /// linearizable read, because they may have just signed in on another node.
+    pub async fn authenticate(&self, request: &dyn Request, caller: &Caller, deadline: Instant) -> Result<(), Error> {
+        if *caller == Caller::Root || self.is_authenticated(request, caller, Level::Present, deadline).await? {
+            return Ok(());
+        }
+        match self
+            .is_authenticated(request, caller, Level::Linearizable, deadline)
+            .await?
+        {
+            true => Ok(()),
+            false => Err(Error::unauthenticated("there is no such user or session")),
+        }
+    }
+
+    async fn is_authenticated(
+        &self,
+        request: &dyn Request,
+        caller: &Caller,
+        level: Level,
+        deadline: Instant,
+    ) -> Result<bool, Error> {
+        let options = ReadOptions {
+            deadline,
+            level,
+            min_position: None,
+        };
+        let asked = self.replica.ask(caller.clone(), GetPosition, options);
+        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
+            .map_err(|error| Error::from_replica(error, true, request.path_and_query()))?;
+        match answered.answer {
+            Ok(_) => Ok(true),
+            Err(rejection) if rejection.code == Code::Unauthenticated => Ok(false),
+            Err(rejection) => Err(Error::refused(rejection)),
+        }
+    }
+
+    /// Returns the rate limit bucket of a request, or `None` for root, which is not limited.
+    ///
+    /// Each user has one bucket, regardless of renames and of the number of sessions. The user is looked up in this
+    /// node's state, so a user who has just been created or signed in on another node may briefly count as
+    /// unauthenticated.
+    pub async fn rate_key(&self, claimed: Option<Caller>) -> Option<RateKey> {
+        if claimed == Some(Caller::Root) {
+            return None;
+        }
+        let user = self.look_up_user(claimed).await;
+        Some(user.map_or(RateKey::Anonymous, |user| RateKey::User(user.id)))
+    }
+
+    /// Returns the key for the caller's share of the concurrency limits, or `None` if the caller has no such limit.
+    ///
+    /// Root, services and admins are exempt, because they act for many users. If accounts are not enforced, everyone is
+    /// exempt, because anyone can act as root.
+    pub async fn limited_caller(&self, claimed: impl FnOnce() -> Option<Caller>) -> Option<RateKey> {
+        match self.accounts.enforced {
+            true => self.ordinary_caller(claimed()).await,
+            false => None,
+        }
+    }
+
+    /// Returns the caller's key, or `None` for root, services and admins.
+    pub async fn ordinary_caller(&self, claimed: Option<Caller>) -> Option<RateKey> {
+        if claimed == Some(Caller::Root) {
+            return None;
+        }
+        match self.look_up_user(claimed).await {
+            Some(user) => (user.role == UserRole::User).then_some(RateKey::User(user.id)),
+            None => Some(RateKey::Anonymous),
+        }
+    }
+
+    /// Takes a concurrency permit. The caller is identified only if the class is more than half full.
+    pub async fn acquire_permit(
+        &self,
+        class: Class,
+        claimed: impl FnOnce() -> Option<Caller>,
+    ) -> Result<Permit, Error> {
+        let caller = match self.concurrency.counts_callers(class) {
+            true => self.limited_caller(claimed).await,
+            false => None,
+        };
+        self.concurrency.try_acquire(class, caller.as_ref())
+    }
+
+    async fn look_up_user(&self, claimed: Option<Caller>) -> Option<Me> {
+        let options = ReadOptions {
+            deadline: Instant::now() + self.limits.request_timeout,
+            level: Level::Present,
+            min_position: None,
+        };
+        let answered = self.replica.ask(claimed?, WhoAmI, options).await.ok()?;
+        answered.answer.ok()
+    }
+}

@@ -1,0 +1,111 @@
+//! Rate limits for sign-in attempts. Without them passwords could be guessed by brute force, and each attempt uses a
+//! core for about 30 ms.
+
+use std::net::IpAddr;
+use std::num::NonZeroU32;
+
+use quorate_state_machine::Code;
+
+use crate::admission::client_address;
+use crate::admission::rate_limit::{Rate, RateLimiter, with_jitter_s};
+use crate::error::{Error, Kind};
+
+/// The limit per address and user: one attempt a second, with a burst of ten for typos. The address is part of the key,
+/// so that an attacker elsewhere cannot lock a user out.
+const PER_USER: (u32, u32) = (1, 10);
+/// The limit per address: five attempts a second, which is a sixth of what one core can verify. The burst is 100,
+/// because many users may share an address.
+const PER_ADDRESS: (u32, u32) = (5, 100);
+
+pub struct SignInLimiter {
+    by_user: RateLimiter<(IpAddr, Box<str>)>,
+    by_address: RateLimiter<IpAddr>,
+}
+
+impl SignInLimiter {
+    pub(crate) fn new() -> Self {
+        Self {
+            by_user: RateLimiter::new(rate(PER_USER)),
+            by_address: RateLimiter::new(rate(PER_ADDRESS)),
+        }
+    }
+
+    /// Counts a sign-in attempt and returns the address that it was counted for. Fails if a limit is exceeded.
+    pub fn check(&self, address: Option<IpAddr>, user: &str) -> Result<IpAddr, Error> {
+        let address = client_address::network(address);
+        // Check the address first, so that a blocked address cannot fill `by_user` with invented user names.
+        let by_address = self.by_address.check(&address).retry_after_s().map(with_jitter_s);
+        let by_user = || self.by_user.check(&(address, user.into())).retry_after_s();
+        match by_address.or_else(by_user) {
+            None => Ok(address),
+            Some(seconds) => Err(Error::new(
+                Kind::Refused(Code::RateLimited),
+                "too many attempts to sign in from this address",
+            )
+            .with_retry_after_s(seconds)),
+        }
+    }
+}
+
+fn rate((per_s, burst): (u32, u32)) -> Rate {
+    let positive = |number| NonZeroU32::new(number).expect("no rate here is zero");
+    Rate {
+        per_s: positive(per_s),
+        burst: positive(burst),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use super::*;
+    use crate::admission::client_address::RemoteAddr;
+
+    fn from(address: &str) -> Option<IpAddr> {
+        Some(address.parse::<IpAddr>().unwrap().to_canonical())
+    }
+
+    #[test]
+    fn the_user_limit_is_per_user_and_address() {
+        let sign_ins = SignInLimiter::new();
+        for _ in 0..PER_USER.1 {
+            sign_ins.check(from("10.0.0.1"), "ann").unwrap();
+        }
+        assert_eq!(
+            sign_ins.check(from("10.0.0.1"), "ann").unwrap_err().refusal_code(),
+            Some(Code::RateLimited)
+        );
+        sign_ins.check(from("10.0.0.1"), "bob").unwrap();
+        sign_ins.check(from("10.0.0.2"), "ann").unwrap();
+    }
+
+    #[test]
+    fn people_behind_a_trusted_proxy_are_counted_one_by_one() {
+        let sign_ins = SignInLimiter::new();
+        let behind = |client: &str| {
+            let (mut parts, ()) = http::Request::new(()).into_parts();
+            parts
+                .extensions
+                .insert(RemoteAddr(SocketAddr::from(([10, 0, 0, 1], 1))));
+            parts.headers.insert("x-forwarded-for", client.parse().unwrap());
+            client_address::of(&parts, &["10.0.0.0/8".parse().unwrap()])
+        };
+        for _ in 0..PER_USER.1 {
+            sign_ins.check(behind("192.0.2.1"), "ann").unwrap();
+        }
+        sign_ins.check(behind("192.0.2.1"), "ann").unwrap_err();
+        sign_ins.check(behind("192.0.2.2"), "ann").unwrap();
+    }
+
+    #[test]
+    fn attempts_per_address_are_limited_across_users() {
+        let sign_ins = SignInLimiter::new();
+        let mut user = (0..).map(|n| format!("user-{n}"));
+        let mut try_from = |address: &str| sign_ins.check(from(address), &user.next().unwrap());
+        let refused = (0..2 * PER_ADDRESS.1).filter(|n| try_from(&format!("2001:db8::{n:x}")).is_err());
+        assert!(refused.count() > 0, "hosts of one network share a limit");
+        try_from("2001:db8:0:1::1").unwrap();
+        try_from("::ffff:10.0.0.1").unwrap();
+    }
+}

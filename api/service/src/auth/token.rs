@@ -1,0 +1,206 @@
+//! Bearer tokens. A token is shown only once, to the caller that signed in. The log, the state and the node's memory
+//! hold only its hash. A token has 256 random bits and cannot be guessed, so a fast hash is enough.
+
+use std::sync::Arc;
+
+use blake2::digest::CtOutput;
+use blake2::{Blake2b256, Digest};
+use quorate_state_machine::TokenHash;
+use tokio::sync::watch;
+
+/// The prefix that identifies a session token to people and to secret scanners.
+const PREFIX: &str = "qst_";
+const PASSWORD_PREFIX: &str = "qpt_";
+const INCOMING_PREFIX: &str = "qih_";
+const BYTES: usize = 32;
+
+/// Generates a session token.
+pub fn new() -> String {
+    with_prefix(PREFIX)
+}
+
+/// Generates a password reset token.
+pub fn for_password() -> String {
+    with_prefix(PASSWORD_PREFIX)
+}
+
+/// Generates the token for the URL of an incoming hook.
+pub fn for_incoming() -> String {
+    with_prefix(INCOMING_PREFIX)
+}
+
+fn with_prefix(prefix: &str) -> String {
+    let chance: [u8; BYTES] = rand::random();
+    let hex: String = chance.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("{prefix}{hex}")
+}
+
+/// Returns whether `token` has the format of a session token. Other strings can be rejected without a lookup.
+pub fn is_session_token(token: &str) -> bool {
+    token
+        .strip_prefix(PREFIX)
+        .is_some_and(|hex| hex.len() == 2 * BYTES && hex.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f')))
+}
+
+/// Returns the hash that identifies the token in the log and the state.
+pub fn hash(token: &str) -> TokenHash {
+    TokenHash(Blake2b256::digest(token).into())
+}
+
+/// Returns a hex digest of `words`. It does not reveal the words, and different lists give different digests.
+pub fn hex_digest(words: &[&str]) -> String {
+    let mut hash = Blake2b256::new();
+    for word in words {
+        hash.update((word.len() as u64).to_be_bytes());
+        hash.update(word);
+    }
+    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The administrator's token, which is the same on all nodes. Unlike a session token, it is not in the log and never
+/// expires. [`RootToken::accept_only`] adds or replaces accepted tokens while the node runs.
+#[derive(Clone)]
+pub struct RootToken {
+    text: String,
+    hash: CtOutput<Blake2b256>,
+    /// The hashes of the currently accepted tokens, shared by all clones.
+    accepted: Arc<watch::Sender<Vec<CtOutput<Blake2b256>>>>,
+}
+
+/// The minimum length of a root token, in visible ASCII characters. 32 random base64 characters hold 192 bits.
+pub const ROOT_TOKEN_CHARS_MIN: usize = 32;
+const ROOT_TOKEN_CHARS_MAX: usize = 1024;
+
+impl RootToken {
+    /// # Errors
+    /// Fails if the length or the characters are invalid. The message is for the operator and omits the token.
+    pub fn new(text: &str) -> Result<Self, String> {
+        if !text.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err("the root token must be visible ASCII characters on one line".to_owned());
+        }
+        if !(ROOT_TOKEN_CHARS_MIN..=ROOT_TOKEN_CHARS_MAX).contains(&text.len()) {
+            return Err(format!(
+                "the root token has {} characters, but must have {ROOT_TOKEN_CHARS_MIN} to {ROOT_TOKEN_CHARS_MAX}",
+                text.len()
+            ));
+        }
+        let hash = CtOutput::new(Blake2b256::digest(text));
+        Ok(Self {
+            accepted: Arc::new(watch::Sender::new(vec![hash.clone()])),
+            hash,
+            text: text.to_owned(),
+        })
+    }
+
+    /// Returns the token that this value was created with. A starting node uses it to call another node as root.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Replaces the set of accepted tokens, for this value and all its clones.
+    pub fn accept_only(&self, tokens: &[RootToken]) {
+        self.accepted
+            .send_replace(tokens.iter().map(|token| token.hash.clone()).collect());
+    }
+
+    /// Returns whether `token` is currently accepted. The running time reveals nothing about the accepted tokens.
+    pub fn accepts(&self, token: &str) -> bool {
+        let hash = CtOutput::new(Blake2b256::digest(token));
+        self.accepted.borrow().contains(&hash)
+    }
+
+    /// Waits until `token` stops being accepted. Used to close streams and sockets that were opened with it.
+    pub fn revoked(&self, token: &str) -> impl Future<Output = ()> + Send + use<> {
+        let (hash, accepted) = (CtOutput::new(Blake2b256::digest(token)), Arc::clone(&self.accepted));
+        async move {
+            // This future holds the sender, so the wait cannot fail.
+            let _ = accepted.subscribe().wait_for(|all| !all.contains(&hash)).await;
+        }
+    }
+}
+
+impl PartialEq for RootToken {
+    fn eq(&self, other: &Self) -> bool {
+        self.hash == other.hash
+    }
+}
+
+impl Eq for RootToken {}
+
+impl std::fmt::Debug for RootToken {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("RootToken(…)")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tokens_are_unique_and_well_formed() {
+        let (a, b) = (new(), new());
+        assert!(is_session_token(&a) && a.len() == 68, "{a}");
+        assert_ne!(a, b);
+        for other in [
+            "",
+            "qst_",
+            &a[1..],
+            &a[..67],
+            &format!("{a}0"),
+            &a.to_uppercase(),
+            &a.replace("qst_", "abc_"),
+        ] {
+            assert!(!is_session_token(other), "{other}");
+        }
+    }
+
+    /// Changing the hash function would invalidate every token that has been issued.
+    #[test]
+    fn the_hash_never_changes() {
+        let token = format!("qst_{}", "00".repeat(32));
+        let hash: String = hash(&token).0.iter().map(|byte| format!("{byte:02x}")).collect();
+        assert_eq!(hash, "340ea065d111db6b181df7f3d87edf610a8f88e6abfc7d970c6477e84173548b");
+    }
+
+    #[test]
+    fn root_token_rotation_overlaps_and_reaches_all_clones() {
+        use futures::FutureExt;
+
+        let [old, new] = ["o", "n"].map(|letter| RootToken::new(&letter.repeat(32)).unwrap());
+        let node = old.clone();
+        let counting = || [&old, &new].map(|token| node.accepts(token.text()));
+        assert_eq!(counting(), [true, false]);
+        old.accept_only(&[old.clone(), new.clone()]);
+        assert_eq!(counting(), [true, true]);
+        let mut ends = [&old, &new].map(|token| Box::pin(node.revoked(token.text())));
+        assert!(ends.iter_mut().all(|end| end.now_or_never().is_none()));
+        old.accept_only(std::slice::from_ref(&new));
+        assert_eq!(counting(), [false, true]);
+        assert_eq!(ends.map(|end| end.now_or_never().is_some()), [true, false]);
+    }
+
+    #[test]
+    fn a_root_token_is_long_visible_and_never_shown() {
+        let text = "0123456789abcdef0123456789abcdef";
+        let token = RootToken::new(text).unwrap();
+        assert!(
+            token.accepts(text)
+                && !token.accepts("")
+                && !token.accepts(&text[1..])
+                && !token.accepts(&text.to_uppercase())
+        );
+        assert_eq!(format!("{token:?}"), "RootToken(…)");
+        for text in [
+            "",
+            &text[1..],
+            &format!("{text} "),
+            &format!("{text}\n"),
+            &"é".repeat(32),
+            &"x".repeat(1025),
+        ] {
+            let error = RootToken::new(text).unwrap_err();
+            assert!(text.is_empty() || !error.contains(text), "{error}");
+        }
+    }
+}

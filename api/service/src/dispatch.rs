@@ -1,0 +1,274 @@
+//! Sends writes and reads to the replica, within the limits on large reads, and notes them in the audit.
+
+use quorate_state_machine::apply::Response as Done;
+use quorate_state_machine::{
+    AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, Query, QueryResult,
+    SpaceId, TypedCommand, TypedQuery,
+};
+
+use crate::admission::budget::Share;
+use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, query_of};
+use crate::context::{Context, Request};
+use crate::error::Error;
+use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
+use crate::service::Service;
+
+/// A read of more row bytes than this must wait for a permit. An ordinary page is below the limit, and a message with
+/// the longest text is above it.
+const QUICK_BYTES_MAX: usize = 64 << 10;
+
+/// What a client may ask of a write besides its command.
+pub struct WriteTerms {
+    pub conditions: Conditions,
+    pub idempotency: Option<Idempotency>,
+    /// Whether a follower redirects the client to the leader instead of forwarding the write.
+    pub redirect: bool,
+}
+
+impl WriteTerms {
+    /// Returns the arguments of [`Service::propose`].
+    pub fn into_envelope(self, context: &Context<'_>, command: Command) -> (Envelope, WriteOptions) {
+        let envelope = Envelope {
+            space: SpaceId::MAIN,
+            caller: context.caller.clone(),
+            request_id: context.request.id().to_owned(),
+            idempotency: self.idempotency,
+            conditions: self.conditions,
+            command,
+        };
+        let options = WriteOptions {
+            deadline: context.deadline,
+            redirect: self.redirect,
+        };
+        (envelope, options)
+    }
+}
+
+/// How recent the state that answers a read must be.
+#[derive(Debug, Clone, Copy)]
+pub struct Consistency {
+    pub level: Level,
+    pub min_position: Option<Position>,
+}
+
+impl Consistency {
+    pub const LINEARIZABLE: Self = Self {
+        level: Level::Linearizable,
+        min_position: None,
+    };
+
+    fn options(self, context: &Context<'_>) -> ReadOptions {
+        ReadOptions {
+            deadline: context.deadline,
+            level: self.level,
+            min_position: self.min_position,
+        }
+    }
+}
+
+/// The result of a committed command.
+pub struct Committed<A> {
+    pub result: A,
+    pub position: Position,
+    pub replayed: bool,
+}
+
+impl<A> Committed<A> {
+    /// Returns the same commit with a different result, usually a part of the original one.
+    pub fn with<B>(&self, done: B) -> Committed<B> {
+        Committed {
+            result: done,
+            position: self.position,
+            replayed: self.replayed,
+        }
+    }
+}
+
+impl Committed<Done> {
+    /// Converts the result to the response type of command `C`.
+    pub fn into_typed<C: TypedCommand>(self) -> Result<Committed<C::Answer>, Error> {
+        let Self {
+            result: done,
+            position,
+            replayed,
+        } = self;
+        match C::Answer::try_from(done) {
+            Ok(done) => Ok(Committed {
+                result: done,
+                position,
+                replayed,
+            }),
+            // This can only be a bug.
+            Err(_) => Err(Error::internal("the result does not match the command", true)),
+        }
+    }
+}
+
+/// The result of a query and the position at which it was read.
+pub struct Read<A> {
+    pub answer: A,
+    pub position: Position,
+    /// The budget share that a large result holds until its JSON is counted.
+    _share: Option<Share>,
+}
+
+impl Service {
+    /// Proposes the command and waits for its outcome. An audited command records its origin, or its refusal.
+    pub async fn write(
+        &self,
+        context: &Context<'_>,
+        terms: WriteTerms,
+        command: Command,
+    ) -> Result<Committed<Done>, Error> {
+        let (request, event) = (context.request, self.audit.event_of(&command));
+        let (mut envelope, options) = terms.into_envelope(context, command);
+        if event.is_some() {
+            envelope.request_id = self.audit.origin(request, context.is_anonymous).to_string();
+        }
+        let committed = self.propose(envelope, options, request.path_and_query()).await;
+        if let (Some(event), Err(error)) = (event, &committed) {
+            let caller = (!context.is_anonymous).then(|| context.caller.clone());
+            self.audit.note_refused(request, caller, event, error.refusal_code());
+        }
+        committed
+    }
+
+    /// Proposes the envelope and waits for its outcome. Every write request goes through this function. A redirect
+    /// points to `path_and_query` on the leader.
+    pub async fn propose(
+        &self,
+        envelope: Envelope,
+        options: WriteOptions,
+        path_and_query: &str,
+    ) -> Result<Committed<Done>, Error> {
+        let proposed = self.replica.write(envelope, options);
+        let written = tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::CommitUnknown("no answer in time".to_owned())))
+            .map_err(|error| Error::from_replica(error, false, path_and_query))?;
+        match written.outcome.response {
+            Ok(done) => Ok(Committed {
+                result: done,
+                position: written.position,
+                replayed: written.outcome.replayed,
+            }),
+            Err(rejection) => Err(Error {
+                position: Some(written.position),
+                replayed: written.outcome.replayed,
+                ..Error::refused(rejection)
+            }),
+        }
+    }
+
+    /// Runs the query. A large result waits for a permit and counts against the response budget.
+    pub async fn read<Q: TypedQuery>(
+        &self,
+        context: &Context<'_>,
+        consistency: Consistency,
+        question: Q,
+    ) -> Result<Read<Q::Answer>, Error> {
+        let (request, options) = (context.request, consistency.options(context));
+        let mut query = query_of(context.caller.clone(), question);
+        let mut limited = Limited::new(&mut query, QUICK_BYTES_MAX);
+        self.run_query(request, &mut limited, options).await?;
+        let (answered, share) = match limited.into_outcome() {
+            Ok(answered) => (answered, None),
+            Err(large) => Box::pin(self.read_large(request, query, large, options)).await?,
+        };
+        self.accept(context, answered, share)
+    }
+
+    /// Like `read`, but never waits for a permit. Returns `None` if the result is large.
+    pub async fn read_small<Q: TypedQuery>(
+        &self,
+        context: &Context<'_>,
+        consistency: Consistency,
+        question: Q,
+    ) -> Result<Option<Read<Q::Answer>>, Error> {
+        let mut query = query_of(context.caller.clone(), question);
+        let mut limited = Limited::new(&mut query, QUICK_BYTES_MAX);
+        self.run_query(context.request, &mut limited, consistency.options(context))
+            .await?;
+        let answered = limited.into_outcome().ok();
+        answered
+            .map(|answered| self.accept(context, answered, None))
+            .transpose()
+    }
+
+    async fn read_large<Q: TypedQuery>(
+        &self,
+        request: &dyn Request,
+        query: Query<Q>,
+        TooLarge { caller, is_privileged }: TooLarge,
+        options: ReadOptions,
+    ) -> Outcome<Q::Answer> {
+        let permit = self
+            .long_work
+            .acquire_for_read(&caller, is_privileged, options.deadline)
+            .await?;
+        let mut metered = Metered::new(query, caller, &self.responses);
+        // The first attempt has already waited until the state was recent enough.
+        let level = Level::Present;
+        self.run_query(request, &mut metered, ReadOptions { level, ..options })
+            .await?;
+        let outcome = metered.into_outcome()?;
+        request.offload().switch_to_blocking(permit).await;
+        Ok(outcome)
+    }
+
+    async fn run_query(
+        &self,
+        request: &dyn Request,
+        question: &mut dyn AnyQuery,
+        options: ReadOptions,
+    ) -> Result<(), Error> {
+        let asked = self.replica.read(question, options);
+        let answered = tokio::time::timeout_at(deadline_with_slack(options.deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())));
+        match answered {
+            Ok(()) => Ok(()),
+            Err(ReplicaError::PositionExpired) => Err(self.expired(options).await),
+            Err(error) => Err(Error::from_replica(error, true, request.path_and_query())),
+        }
+    }
+
+    fn accept<A>(
+        &self,
+        context: &Context<'_>,
+        answered: QueryResult<A>,
+        share: Option<Share>,
+    ) -> Result<Read<A>, Error> {
+        if answered.as_admin && self.replica.is_audited() {
+            let request = context.request;
+            self.audit.note_read(request, context.caller.clone(), request.room());
+        }
+        let position = position_of(&answered);
+        match answered.answer {
+            Ok(answer) => Ok(Read {
+                answer,
+                position,
+                _share: share,
+            }),
+            Err(rejection) => Err(Error {
+                position: Some(position),
+                oldest: (rejection.code == Code::PositionExpired).then(|| Box::new(position)),
+                ..Error::refused(rejection)
+            }),
+        }
+    }
+
+    /// Returns the error for an expired position, with a position from which the client can start again.
+    async fn expired(&self, options: ReadOptions) -> Error {
+        let options = ReadOptions {
+            level: Level::Local,
+            min_position: None,
+            ..options
+        };
+        let answered = self.replica.ask(Caller::Root, GetPosition, options).await;
+        Error {
+            oldest: answered.ok().map(|answered| Box::new(position_of(&answered))),
+            ..Error::from_replica(ReplicaError::PositionExpired, true, "")
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Opens a file for a reader who may see it, within the limits on downloads.
+
+use std::ops::Range;
+use std::time::Instant;
+
+use futures::StreamExt;
+use quorate_state_machine::files::{File, ReadableFile};
+use quorate_state_machine::{Code, FileId, GetFile, Position, UserId};
+
+use super::link::Link;
+use super::store::{Pieces, SharedFileStore};
+use super::thumbnails::{Size, Thumbnail};
+use super::transfer_slots::TransferSlot;
+use crate::admission::concurrency::{Class, Permit};
+use crate::admission::rate_key::RateKey;
+use crate::context::Context;
+use crate::dispatch::{Consistency, Read};
+use crate::error::{Error, Kind};
+use crate::replica::deadline_with_slack;
+use crate::service::Service;
+
+/// An open file. It counts as a download until it is dropped, or until the stream from [`Self::read`] is.
+pub struct Download {
+    pub file: File,
+    /// The scaled-down picture, if one was requested and the original is larger.
+    pub thumbnail: Option<Thumbnail>,
+    /// The position at which the reader's access was checked.
+    pub position: Position,
+    store: SharedFileStore,
+    deadline: Instant,
+    held: (Permit, TransferSlot),
+}
+
+/// Opens the file, scaled down to `size_max` if that is given. With a `link`, the context must act as root, and the
+/// access of the link's user is checked.
+pub async fn open(
+    service: &Service,
+    context: &Context<'_>,
+    consistency: Consistency,
+    file: FileId,
+    link: Option<&Link>,
+    size_max: Option<Size>,
+) -> Result<Download, Error> {
+    let on_behalf_of = link.map(|link| link.user);
+    let read = service.read(context, consistency, GetFile { file, on_behalf_of }).await;
+    let read = match link {
+        Some(link) => check_link(service, link, read)?,
+        None => read?,
+    };
+    let ReadableFile { file, reader, .. } = read.answer;
+    let held = (
+        service.concurrency.try_acquire(Class::Download, None)?,
+        service.files.downloads.take(reader)?,
+    );
+    let store = store(service)?;
+    let thumbnail = match size_max {
+        Some(size) => service.files.pictures.thumbnail(&*store, &file, size, &held.1).await?,
+        None => None,
+    };
+    Ok(Download {
+        file,
+        thumbnail,
+        position: read.position,
+        store,
+        deadline: context.deadline,
+        held,
+    })
+}
+
+impl Download {
+    /// Returns these bytes of the original file.
+    pub async fn read(self, range: Range<u64>) -> Result<Pieces<'static>, Error> {
+        let asked = self.store.get(self.file.content, range);
+        let pieces = tokio::time::timeout_at(deadline_with_slack(self.deadline), asked)
+            .await
+            .map_err(|_| Error::new(Kind::NotReady, "timed out while fetching the file"))?
+            .map_err(|error| Error::from_replica(error, true, ""))?;
+        let held = self.held;
+        let pieces = pieces.inspect(move |_| {
+            let _until_the_end = &held;
+        });
+        Ok(pieces.boxed())
+    }
+}
+
+/// Checks the link against the file's key, and counts the request for the link's user. All refusals give the same
+/// error, so that a forged link cannot reveal who may read which file.
+fn check_link(
+    service: &Service,
+    link: &Link,
+    read: Result<Read<ReadableFile>, Error>,
+) -> Result<Read<ReadableFile>, Error> {
+    match read {
+        Ok(read) if link.is_valid(&read.answer.link_key) => {
+            let user = (link.user != UserId::ROOT).then_some(RateKey::User(link.user));
+            service.user_rate.check(user.as_ref())?;
+            Ok(read)
+        }
+        Err(error) if !matches!(error.refusal_code(), Some(Code::NotFound | Code::Forbidden)) => Err(error),
+        _ => {
+            service.user_rate.check(Some(&RateKey::Anonymous))?;
+            Err(Error::forbidden("the link is invalid or has expired"))
+        }
+    }
+}
+
+pub(super) fn store(service: &Service) -> Result<SharedFileStore, Error> {
+    let store = service.replica.files();
+    store.ok_or_else(|| Error::new(Kind::NotReady, "this node has no file store"))
+}

@@ -1,0 +1,108 @@
+//! Receives a file within its uploader's quota, and then records it in the state.
+//!
+//! These are two steps, because the time-out of the write starts at the last byte of the file.
+
+use quorate_state_machine::contents::Content;
+use quorate_state_machine::files::{File, LinkKey};
+use quorate_state_machine::{AddFile, CheckUpload, FileId, UserId};
+
+use super::download::store;
+use super::incoming::Incoming;
+use super::store::Pieces;
+use super::transfer_slots::TransferSlot;
+use super::{sniff, thumbnails};
+use crate::context::Context;
+use crate::dispatch::{Committed, Consistency, WriteTerms};
+use crate::error::Error;
+use crate::service::Service;
+
+pub use super::incoming::check_size;
+
+/// A file that has arrived completely but is not recorded yet.
+pub struct Upload {
+    pub content: Content,
+    user: UserId,
+    media_type: &'static str,
+    pixels: Option<thumbnails::Size>,
+    quota_bytes: u64,
+    /// Whether an earlier request with the same idempotency key has stored the file.
+    is_repeated: bool,
+    _slot: TransferSlot,
+}
+
+/// Checks the caller's quota for `declared_bytes`, and streams `body` to the store.
+pub async fn receive(
+    service: &Service,
+    context: &Context<'_>,
+    declared_bytes: u64,
+    idempotency_key: Option<String>,
+    body: Pieces<'_>,
+) -> Result<Upload, Error> {
+    let (files, limits) = (&service.files, &service.limits);
+    let quota_bytes = Some(limits.file_quota_bytes)
+        .filter(|quota| *quota > 0)
+        .unwrap_or(u64::MAX);
+    let asked = CheckUpload {
+        bytes: declared_bytes,
+        quota_bytes,
+        idempotency_key,
+        now_ms: service.replica.status().elapsed_ms,
+    };
+    let allowance = service.read(context, Consistency::LINEARIZABLE, asked).await?.answer;
+    let slot = files.uploads.take(allowance.user)?;
+
+    let mut incoming = Incoming::new(body, limits, allowance.bytes);
+    let content = match allowance.is_repeated {
+        true => incoming.measure().await?,
+        false => {
+            files.unrecorded.check(allowance.user, quota_bytes)?;
+            let arrived = |bytes| files.unrecorded.arrived(allowance.user, bytes);
+            incoming.store(&*store(service)?, &arrived).await?
+        }
+    };
+    let head = incoming.head;
+    let sniffed = tokio::task::spawn_blocking(move || {
+        let media_type = sniff::media_type(&head);
+        (media_type, thumbnails::size_of(&head, media_type))
+    });
+    let (media_type, pixels) = sniffed.await.unwrap_or((sniff::UNKNOWN, None));
+    Ok(Upload {
+        content,
+        user: allowance.user,
+        media_type,
+        pixels,
+        quota_bytes,
+        is_repeated: allowance.is_repeated,
+        _slot: slot,
+    })
+}
+
+/// Records the upload as a file with this name.
+pub async fn record(
+    service: &Service,
+    context: &Context<'_>,
+    terms: WriteTerms,
+    upload: Upload,
+    name: Option<String>,
+) -> Result<Committed<File>, Error> {
+    let command = AddFile {
+        file: File {
+            id: FileId(rand::random()),
+            content: upload.content,
+            media_type: upload.media_type.to_owned(),
+            name,
+            pixels: upload.pixels,
+        },
+        link_key: LinkKey(rand::random()),
+        quota_bytes: upload.quota_bytes,
+        is_stored: !upload.is_repeated,
+    };
+    let committed = service
+        .write(context, terms, command.into())
+        .await?
+        .into_typed::<AddFile>()?;
+    if !upload.is_repeated {
+        service.files.unrecorded.recorded(upload.user, upload.content.bytes);
+    }
+    Ok(committed)
+}

@@ -1,0 +1,37 @@
+//! What every protocol on a node shares: accounts, limits, the audit, files, push notifications, presence and the hub
+//! of user feeds.
+//!
+//! This crate has no routes and knows neither the paths nor the response bodies of a protocol. `quorate-api` builds the
+//! `/v1` API on it. It depends on neither openraft nor RocksDB, and reaches the cluster only through
+//! [`replica::Replica`].
+//!
+//! Start at [`Service`], which owns the parts. A protocol describes a request as a [`context::Context`], runs it
+//! through [`dispatch`], and renders an [`error::Error`] in its own format.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+pub mod address;
+pub mod admission;
+pub mod audit;
+pub mod auth;
+pub mod config;
+pub mod context;
+pub mod dispatch;
+pub mod error;
+pub mod files;
+pub mod metrics;
+pub mod names;
+pub mod outgoing;
+pub mod push;
+pub mod replica;
+mod service;
+pub mod sync;
+
+pub use service::Service;
+
+/// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that
+/// case, so this would otherwise fail to compile.
+#[cfg(not(feature = "testing"))]
+const _: () = assert!(!quorate_state_machine::planted::is_planted(
+    quorate_state_machine::planted::Bug::AckBeforeFsync
+));

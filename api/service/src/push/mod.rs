@@ -1,0 +1,154 @@
+//! Push notifications for users who have no feed open (docs/adr/0021-notifications.md).
+//!
+//! Start at `sender`, which follows the journal on the leader and claims the notifications that are due. `delivery`
+//! sends one notification to one device, within the limits of `queues`.
+
+mod delivery;
+pub mod feeds;
+mod queues;
+pub mod quiet;
+pub(crate) mod sender;
+pub mod web_push;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
+use quorate_state_machine::apply::Response;
+use quorate_state_machine::audit::INTERNAL_REQUEST_ID;
+use quorate_state_machine::{Caller, Command, Conditions, Envelope, Position, Rejection, SpaceId, TypedQuery};
+use tokio::sync::OnceCell;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use self::feeds::Feeds;
+use self::queues::DeliveryQueues;
+use self::web_push::Vapid;
+use crate::outgoing::Outgoing;
+use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, WriteOptions};
+
+/// The log target that docs/operations/notifications.md documents.
+const LOG_TARGET: &str = "quorate_api::push";
+
+/// The time-out for reads and writes that the node makes on its own behalf.
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a node that is shutting down keeps sending the notifications that it has claimed.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub struct Push {
+    replica: SharedReplica,
+    outgoing: Arc<Outgoing>,
+    /// The operator's contact for push services.
+    contact: Option<String>,
+    closing: CancellationToken,
+    pub feeds: Feeds,
+    lanes: DeliveryQueues,
+    vapid: OnceCell<Vapid>,
+    /// Claims and deliveries under way.
+    tasks: TaskTracker,
+    outcomes: IntCounterVec,
+    pending: IntGauge,
+}
+
+impl Push {
+    pub(crate) fn new(
+        replica: SharedReplica,
+        outgoing: Arc<Outgoing>,
+        contact: Option<String>,
+        closing: CancellationToken,
+        registry: &Registry,
+    ) -> Self {
+        let outcomes = Opts::new("quorate_notifications_total", "Notifications, by outcome.");
+        let outcomes = IntCounterVec::new(outcomes, &["outcome"]).expect("the names are valid");
+        let pending = IntGauge::new(
+            "quorate_notifications_pending",
+            "Notifications that this node has claimed and is still sending.",
+        )
+        .expect("the name and help are valid");
+        registry
+            .register(Box::new(outcomes.clone()))
+            .and_then(|()| registry.register(Box::new(pending.clone())))
+            .expect("each router has its own registry");
+        Self {
+            replica,
+            outgoing,
+            contact,
+            closing,
+            feeds: Feeds::default(),
+            lanes: DeliveryQueues::default(),
+            vapid: OnceCell::new(),
+            tasks: TaskTracker::new(),
+            outcomes,
+            pending,
+        }
+    }
+
+    /// Waits briefly for the claimed notifications to be sent at shutdown, because no other node will send them.
+    pub(crate) async fn finish(&self) {
+        self.tasks.close();
+        if tokio::time::timeout(FINISH_TIMEOUT, self.tasks.wait()).await.is_err() {
+            tracing::warn!(target: LOG_TARGET, pending = self.pending.get(), "dropping unsent notifications");
+        }
+    }
+
+    fn count(&self, outcome: &str) {
+        self.outcomes.with_label_values(&[outcome]).inc();
+    }
+}
+
+/// An error of an operation that the node performs on its own behalf.
+#[derive(Debug, thiserror::Error)]
+pub enum PushError {
+    #[error("{}", .0.detail)]
+    Refused(Rejection),
+    #[error(transparent)]
+    Replica(#[from] ReplicaError),
+    #[error("the key for web push is not usable")]
+    Key,
+}
+
+async fn query<Q: TypedQuery>(push: &Push, question: Q, level: Level) -> Result<Q::Answer, PushError> {
+    query_at_least(&push.replica, question, level, None).await
+}
+
+/// Runs a query as root, on the node's own behalf.
+pub async fn query_at_least<Q: TypedQuery>(
+    replica: &SharedReplica,
+    question: Q,
+    level: Level,
+    min_position: Option<Position>,
+) -> Result<Q::Answer, PushError> {
+    let options = ReadOptions {
+        deadline: Instant::now() + STORE_TIMEOUT,
+        level,
+        min_position,
+    };
+    let answered = replica.ask(Caller::Root, question, options).await?;
+    answered.answer.map_err(PushError::Refused)
+}
+
+pub async fn propose(replica: &SharedReplica, command: Command) -> Result<(), PushError> {
+    propose_if(replica, command, Conditions::default()).await.map(drop)
+}
+
+/// Proposes a command as root, on the node's own behalf.
+pub async fn propose_if(
+    replica: &SharedReplica,
+    command: Command,
+    conditions: Conditions,
+) -> Result<(Response, Position), PushError> {
+    let envelope = Envelope {
+        space: SpaceId::MAIN,
+        caller: Caller::Root,
+        request_id: INTERNAL_REQUEST_ID.to_owned(),
+        idempotency: None,
+        conditions,
+        command,
+    };
+    let options = WriteOptions {
+        deadline: Instant::now() + STORE_TIMEOUT,
+        redirect: false,
+    };
+    let written = replica.write(envelope, options).await?;
+    Ok((written.outcome.response.map_err(PushError::Refused)?, written.position))
+}

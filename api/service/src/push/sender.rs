@@ -1,0 +1,151 @@
+//! Follows the journal on the leader, claims the notifications that are due, and starts their deliveries.
+//!
+//! Running only on the leader just saves work. The claim is what prevents two nodes from sending the same notification.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_state_machine::Revision;
+use quorate_state_machine::push::{ClaimDue, Due, DueRange, FindDue, GetNotices, Notification, PushCursor};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{LOG_TARGET, Push, PushError, delivery, feeds, propose, query};
+use crate::replica::{Level, RaftState, ReplicaError};
+
+/// The polling interval. The task polls so that writes do not have to wake it.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The delay before a message causes notifications. It leaves time for read receipts, which the leader batches for a
+/// second, and for feeds to reconnect after a failover.
+const GRACE: Duration = Duration::from_secs(2);
+/// The maximum number of notifications in one claim. They are lost if the node dies right after claiming them.
+const CLAIMED_MAX: usize = 64;
+/// The maximum time that a claim waits for the deliveries of the previous claim.
+const CLAIM_DELAY_MAX: Duration = Duration::from_millis(100);
+/// How long a claim waits for a push service that is working through a backlog, for example after a mention of a large
+/// room.
+const BUSY_WAIT: Duration = Duration::from_secs(1);
+/// How often the mark is advanced while the store changes but nothing is due. The next leader resumes from the mark.
+const MARK_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a claim is retried while it gets no response. If it was committed after all, its notifications are lost.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Sends notifications whenever this node is the leader, until the node shuts down.
+pub(crate) async fn run(push: Weak<Push>) {
+    let mut sender = None;
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let Some(push) = push.upgrade().filter(|push| !push.closing.is_cancelled()) else {
+            return;
+        };
+        if !is_leader(&push) || !push.replica.has_devices() {
+            sender = None;
+        } else if let Err(error) = sender.get_or_insert_with(Sender::new).catch_up(&push).await {
+            tracing::debug!(target: LOG_TARGET, %error, "notifications are delayed by an error");
+        }
+    }
+}
+
+fn is_leader(push: &Push) -> bool {
+    push.replica.status().state == RaftState::Leader && !push.closing.is_cancelled()
+}
+
+async fn wait_for_capacity(push: &Push, notices: &[Notification]) {
+    let origins: BTreeSet<String> = notices
+        .iter()
+        .flat_map(|notice| &notice.targets)
+        .map(delivery::origin_of)
+        .collect();
+    for origin in origins {
+        while push.lanes.is_busy(&origin, Instant::now().into_std()) {
+            sleep(CLAIM_DELAY_MAX).await;
+        }
+    }
+}
+
+struct Sender {
+    /// The store's revision at each poll within the grace period.
+    seen: VecDeque<(Instant, Revision)>,
+    /// The mark up to which all notifications have been handled.
+    done: PushCursor,
+    claimed_at: Instant,
+    /// The deliveries of the last claim.
+    deliveries: Vec<JoinHandle<()>>,
+}
+
+impl Sender {
+    fn new() -> Self {
+        Self {
+            seen: VecDeque::new(),
+            done: PushCursor::after(Revision(0)),
+            claimed_at: Instant::now(),
+            deliveries: Vec::new(),
+        }
+    }
+
+    /// Handles all messages whose grace period is over.
+    async fn catch_up(&mut self, push: &Arc<Push>) -> Result<(), PushError> {
+        let now = Instant::now();
+        self.seen.push_back((now, push.replica.status().position.revision));
+        let ripe = self.seen.partition_point(|(at, _)| *at + GRACE <= now);
+        let Some((_, through)) = self.seen.drain(..ripe).next_back() else {
+            return Ok(());
+        };
+        while self.done < PushCursor::after(through) && is_leader(push) {
+            let after = self.done;
+            let found = query(push, FindDue { after, through }, Level::Local).await?;
+            let Some(DueRange { mut claimed, due, end }) = found.filter(|stretch| stretch.end > after) else {
+                break;
+            };
+            for asked in due.chunks(feeds::USERS_PER_QUERY_MAX) {
+                for part in feeds::undelivered(push, asked).await.chunks(CLAIMED_MAX) {
+                    claimed = self.send(push, claimed, part).await?;
+                }
+            }
+            // Also claim the skipped notifications, so that the next leader does not send what a feed has delivered.
+            let passed_over = due.last().is_some_and(|last| last.mark > claimed);
+            if claimed < end && (passed_over || self.claimed_at.elapsed() >= MARK_INTERVAL) {
+                self.claim(push, claimed, end).await?;
+            }
+            self.done = end;
+        }
+        Ok(())
+    }
+
+    /// Claims the notifications and starts their deliveries. Returns the mark up to which it has claimed.
+    async fn send(&mut self, push: &Arc<Push>, from: PushCursor, due: &[Due]) -> Result<PushCursor, PushError> {
+        let to = due.last().expect("no chunk is empty").mark;
+        // Do all slow work before the claim, while a crash of this node would lose nothing.
+        let _ = timeout(CLAIM_DELAY_MAX, join_all(std::mem::take(&mut self.deliveries))).await;
+        push.outgoing.prepare().await;
+        let notices = query(push, GetNotices { due }, Level::Local).await?;
+        let read_at = Instant::now();
+        let _ = timeout(BUSY_WAIT, wait_for_capacity(push, &notices)).await;
+        let _under_way = push.tasks.token();
+        self.claim(push, from, to).await?;
+        for notice in notices {
+            self.deliveries.extend(delivery::begin(push, notice, read_at));
+        }
+        Ok(to)
+    }
+
+    async fn claim(&mut self, push: &Push, from: PushCursor, to: PushCursor) -> Result<(), PushError> {
+        if !is_leader(push) {
+            return Err(ReplicaError::NoLeader.into());
+        }
+        let nonce = rand::random();
+        self.claimed_at = Instant::now();
+        loop {
+            match propose(&push.replica, ClaimDue { from, to, nonce }.into()).await {
+                Err(PushError::Replica(_))
+                    if self.claimed_at.elapsed() < CLAIM_TIMEOUT && !push.closing.is_cancelled() =>
+                {
+                    sleep(POLL_INTERVAL).await;
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! The parts of the service, which all requests on a node share.
+
+use std::sync::{Arc, Mutex, Weak};
+
+use tokio_util::sync::CancellationToken;
+
+use crate::admission::budget::Budget;
+use crate::admission::concurrency::ConcurrencyLimiter;
+use crate::admission::offload::WorkPermits;
+use crate::admission::user_rate::UserRate;
+use crate::audit::{self, Audit};
+use crate::auth::accounts::Accounts;
+use crate::auth::issuers::Issuers;
+use crate::auth::password::Hasher;
+use crate::auth::throttle::SignInLimiter;
+use crate::config::{ApiConfig, Limits};
+use crate::files::Files;
+use crate::metrics::Metrics;
+use crate::outgoing::Outgoing;
+use crate::push::{self, Push};
+use crate::replica::SharedReplica;
+use crate::sync::hub::{Encoding, Hub};
+use crate::sync::presence::{self, Presence};
+
+/// A node's service. There is one for all protocols, so that they share each limit and each background task.
+pub struct Service {
+    pub replica: SharedReplica,
+    pub limits: Limits,
+    pub accounts: Accounts,
+    pub metrics: Metrics,
+    pub hasher: Hasher,
+    pub sign_ins: SignInLimiter,
+    pub issuers: Issuers,
+    pub concurrency: ConcurrencyLimiter,
+    pub user_rate: UserRate,
+    pub bodies: Budget,
+    pub anonymous_bodies: Budget,
+    pub responses: Budget,
+    pub long_work: Arc<WorkPermits>,
+    pub presence: Arc<Presence>,
+    pub push: Arc<Push>,
+    pub outgoing: Arc<Outgoing>,
+    pub audit: Arc<Audit>,
+    /// Cancelled when the server begins to shut down, which ends all streams.
+    pub closing: CancellationToken,
+    pub(crate) files: Files,
+    /// One hub for each protocol. The lock is held only to copy or extend the list.
+    hubs: Mutex<Vec<Weak<Hub>>>,
+}
+
+impl Service {
+    /// Creates the service and starts its background tasks: presence, push notifications and the audit. They need a
+    /// Tokio runtime, so a service that is started outside one has none.
+    ///
+    /// # Panics
+    /// Panics if `config.registry` already holds the service's metrics.
+    pub fn start(replica: SharedReplica, config: ApiConfig) -> Arc<Self> {
+        let ApiConfig {
+            limits,
+            accounts,
+            registry,
+        } = config;
+        let closing = CancellationToken::new();
+        let outgoing = Arc::new(Outgoing::new(&accounts.outgoing_allowed, &limits));
+        let contact = accounts.push_contact.clone();
+        let push = Push::new(
+            Arc::clone(&replica),
+            Arc::clone(&outgoing),
+            contact,
+            closing.clone(),
+            &registry,
+        );
+        let metrics = Metrics::new(registry);
+        let service = Arc::new(Self {
+            hasher: Hasher::new(),
+            sign_ins: SignInLimiter::new(),
+            issuers: Issuers::new(accounts.issuers.clone()),
+            concurrency: ConcurrencyLimiter::new(&limits, &metrics),
+            user_rate: UserRate::new(&limits, &metrics),
+            bodies: Budget::of_bodies(&limits, &metrics),
+            anonymous_bodies: Budget::of_anonymous_bodies(&limits, &metrics),
+            responses: Budget::of_responses(&limits, &metrics),
+            long_work: Arc::new(WorkPermits::new()),
+            presence: Presence::new(),
+            push: Arc::new(push),
+            audit: Audit::new(Arc::clone(&replica), closing.clone()),
+            files: Files::new(&limits),
+            hubs: Mutex::default(),
+            replica,
+            limits,
+            accounts,
+            metrics,
+            outgoing,
+            closing,
+        });
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn(presence::run(Arc::downgrade(&service)));
+            runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
+            runtime.spawn(audit::run(Arc::downgrade(&service.audit)));
+        }
+        service
+    }
+
+    /// Writes the remaining audit notes and sends the claimed notifications. Call it after the last request has
+    /// finished.
+    pub async fn finish(&self) {
+        tokio::join!(audit::finish(&self.audit), self.push.finish());
+    }
+
+    /// Creates the hub of a protocol's user feeds. It receives typing and presence events until it is dropped.
+    pub fn add_hub(&self, encoding: Encoding) -> Arc<Hub> {
+        let (replica, long_work) = (Arc::clone(&self.replica), Arc::clone(&self.long_work));
+        let hub = Hub::new(
+            replica,
+            long_work,
+            self.limits.request_timeout,
+            self.closing.clone(),
+            encoding,
+        );
+        let mut hubs = self.hubs.lock().expect("nothing panics while it holds the lock");
+        hubs.push(Arc::downgrade(&hub));
+        hub
+    }
+
+    pub(crate) fn hubs(&self) -> Vec<Arc<Hub>> {
+        let hubs = self.hubs.lock().expect("nothing panics while it holds the lock");
+        hubs.iter().filter_map(Weak::upgrade).collect()
+    }
+}

@@ -1,0 +1,669 @@
+//! Tracks which users listen on this node and which rooms they are in. It does no IO; [`super`] passes it the store's
+//! changes.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
+
+use bytes::Bytes;
+use quorate_state_machine::journal::Touched;
+use quorate_state_machine::news::JournalStep;
+use quorate_state_machine::{
+    Activity, Audience, FeedEvent, FeedEventBody, JournalSteps, Position, Recipients, Revision, RoomId, User, UserId,
+};
+use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::TryRecvError;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::event::EncodedEvent;
+
+/// The maximum number of changes queued for one listener; a batch counts as one. A listener that is further behind
+/// queries the state.
+const STEPS_MAX: usize = 256;
+/// The maximum bytes queued for one listener. With the most listeners allowed, all stalled at different positions, the
+/// total is a few GiB. Usually listeners share these bytes.
+const QUEUE_BYTES_MAX: usize = 256 << 10;
+/// A larger change is not queued; listeners read it from the state in pages. The largest single event fits.
+const STEP_BYTES_MAX: usize = 1 << 20;
+/// The maximum number of users and memberships in the index, at 20 to 100 bytes each. Beyond it, users who are not
+/// listening are evicted.
+const WEIGHT_MAX: usize = 1 << 20;
+/// The weight of a user towards `WEIGHT_MAX`, in addition to the user's memberships.
+const USER_WEIGHT: usize = 8;
+
+pub(crate) struct LiveIndex {
+    pub(crate) index: Index,
+    pub(super) used: Instant,
+    pub(super) swept: Instant,
+    /// The task that keeps the index up to date with the store.
+    pub(super) _task: AbortOnDropHandle<()>,
+}
+
+/// The events of one change for one audience.
+#[derive(Clone)]
+pub struct EventBatch {
+    pub events: Arc<Vec<EncodedEvent>>,
+    bytes: usize,
+    /// Whether the events are ephemeral, like typing: they have no position of their own and are not replayed.
+    pub is_ephemeral: bool,
+}
+
+/// The receiving end of a listener's event queue.
+pub struct EventReceiver {
+    channel: mpsc::Receiver<EventBatch>,
+    /// The number of bytes in the queue.
+    bytes: Arc<AtomicUsize>,
+}
+
+impl EventReceiver {
+    /// Waits for the next batch. Returns `None` if the queue is closed.
+    pub async fn recv(&mut self) -> Option<EventBatch> {
+        let told = self.channel.recv().await?;
+        self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
+        Some(told)
+    }
+
+    pub fn try_recv(&mut self) -> Result<EventBatch, TryRecvError> {
+        let told = self.channel.try_recv()?;
+        self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
+        Ok(told)
+    }
+}
+
+/// The sending end of a listener's event queue.
+struct EventSender {
+    channel: mpsc::Sender<EventBatch>,
+    bytes: Arc<AtomicUsize>,
+}
+
+impl EventSender {
+    /// Queues the batch. Returns `false` if the listener has disconnected or the batch does not fit.
+    fn try_send(&self, told: &EventBatch) -> bool {
+        let waits = self.bytes.load(Ordering::Relaxed);
+        let fits = waits == 0 || waits + told.bytes <= QUEUE_BYTES_MAX;
+        if !fits || told.bytes > STEP_BYTES_MAX {
+            return false;
+        }
+        self.bytes.fetch_add(told.bytes, Ordering::Relaxed);
+        self.channel.try_send(told.clone()).is_ok()
+    }
+}
+
+pub(crate) struct Index {
+    /// The position up to which all changes are in the index.
+    pub(super) position: Position,
+    rooms: HashMap<RoomId, LastActivity>,
+    users: HashMap<UserId, IndexedUser>,
+    /// The members of each room who are listening.
+    listeners: HashMap<RoomId, BTreeSet<UserId>>,
+    weight: usize,
+    encode: fn(FeedEvent) -> Option<EncodedEvent>,
+}
+
+/// The revisions of a room's latest message and latest change.
+#[derive(Debug, Clone, Copy)]
+struct LastActivity {
+    message: Revision,
+    change: Revision,
+}
+
+struct IndexedUser {
+    /// The user's rooms, sorted by id.
+    rooms: Arc<Vec<RoomId>>,
+    /// The revision at which `rooms` was read. It may be ahead of the index's position at that time.
+    seen: Revision,
+    senders: Vec<EventSender>,
+}
+
+impl Audience for Index {
+    fn has_room(&self, room: RoomId) -> bool {
+        self.listeners.contains_key(&room)
+    }
+
+    fn has_user(&self, user: UserId) -> bool {
+        self.users.get(&user).is_some_and(|known| !known.senders.is_empty())
+    }
+
+    fn in_room(&self, room: RoomId) -> Vec<UserId> {
+        self.listeners.get(&room).into_iter().flatten().copied().collect()
+    }
+}
+
+impl Index {
+    pub(super) fn new(
+        position: Position,
+        rooms: impl IntoIterator<Item = Activity>,
+        encode: fn(FeedEvent) -> Option<EncodedEvent>,
+    ) -> Self {
+        let active = |activity: Activity| {
+            let Activity { room, message, change } = activity;
+            (room, LastActivity { message, change })
+        };
+        Self {
+            position,
+            rooms: rooms.into_iter().map(active).collect(),
+            users: HashMap::new(),
+            listeners: HashMap::new(),
+            weight: 0,
+            encode,
+        }
+    }
+
+    pub(super) fn rooms(&self, user: UserId) -> Option<Arc<Vec<RoomId>>> {
+        self.users.get(&user).map(|known| Arc::clone(&known.rooms))
+    }
+
+    /// Returns the user's rooms that have changed after `since` or were deleted.
+    pub(super) fn changed(&self, user: UserId, since: Revision) -> Vec<RoomId> {
+        let rooms = self.rooms(user).unwrap_or_default();
+        let has_changed = |room: &&RoomId| self.rooms.get(room).is_none_or(|active| active.change > since);
+        rooms.iter().filter(has_changed).copied().collect()
+    }
+
+    /// Returns the revision up to which the user's list of rooms is known to be current.
+    pub(super) fn seen(&self, user: UserId) -> Revision {
+        let seen = self.users.get(&user).map_or(Revision(0), |known| known.seen);
+        seen.max(self.position.revision)
+    }
+
+    /// Adds a user and their rooms to the index. Returns `false` if there is no space for them.
+    pub(super) fn add_user(&mut self, user: UserId, seen: Revision, mut rooms: Vec<RoomId>) -> bool {
+        rooms.sort_unstable();
+        let counts = rooms.len() + USER_WEIGHT;
+        if self.weight + counts > WEIGHT_MAX {
+            self.sweep();
+            let idle = self.users.iter().filter(|(_, known)| known.senders.is_empty());
+            for user in idle.map(|(user, _)| *user).collect::<Vec<_>>() {
+                self.remove_user(user);
+            }
+        }
+        if self.weight + counts > WEIGHT_MAX {
+            return false;
+        }
+        self.weight += counts;
+        let (rooms, ears) = (Arc::new(rooms), Vec::new());
+        self.users.insert(
+            user,
+            IndexedUser {
+                rooms,
+                seen,
+                senders: ears,
+            },
+        );
+        true
+    }
+
+    /// Removes the user and closes their queues, which makes their listeners catch up from the state.
+    fn remove_user(&mut self, user: UserId) {
+        self.unlisten(user);
+        if let Some(known) = self.users.remove(&user) {
+            self.weight -= known.rooms.len() + USER_WEIGHT;
+        }
+    }
+
+    /// Removes the queues of disconnected listeners. Returns whether any listener remains.
+    pub(super) fn sweep(&mut self) -> bool {
+        let mut deaf = Vec::new();
+        let mut listens = false;
+        for (user, known) in &mut self.users {
+            let had = !known.senders.is_empty();
+            known.senders.retain(|ear| !ear.channel.is_closed());
+            listens |= !known.senders.is_empty();
+            if had && known.senders.is_empty() {
+                deaf.push(*user);
+            }
+        }
+        for user in deaf {
+            self.unlisten(user);
+        }
+        listens
+    }
+
+    /// Adds a listener for a user, who must already be in the index.
+    pub(super) fn listen(&mut self, user: UserId) -> EventReceiver {
+        let (sender, receiver) = mpsc::channel(STEPS_MAX);
+        let bytes = Arc::new(AtomicUsize::new(0));
+        let known = self.users.get_mut(&user).expect("a user is added before listening");
+        known.senders.retain(|ear| !ear.channel.is_closed());
+        known.senders.push(EventSender {
+            channel: sender,
+            bytes: Arc::clone(&bytes),
+        });
+        for room in known.rooms.iter() {
+            self.listeners.entry(*room).or_default().insert(user);
+        }
+        EventReceiver {
+            channel: receiver,
+            bytes,
+        }
+    }
+
+    fn unlisten(&mut self, user: UserId) {
+        let Some(known) = self.users.get_mut(&user) else {
+            return;
+        };
+        known.senders.clear();
+        for room in Arc::clone(&known.rooms).iter() {
+            self.drop_listener(*room, user);
+        }
+    }
+
+    fn drop_listener(&mut self, room: RoomId, user: UserId) {
+        if let Some(listeners) = self.listeners.get_mut(&room) {
+            listeners.remove(&user);
+            if listeners.is_empty() {
+                self.listeners.remove(&room);
+            }
+        }
+    }
+
+    /// Returns the user's rooms, newest message first, starting after `behind`.
+    pub(super) fn recent(
+        &self,
+        user: UserId,
+        behind: Option<(Revision, RoomId)>,
+        limit: usize,
+    ) -> Vec<(Revision, RoomId)> {
+        let rooms = self.rooms(user).unwrap_or_default();
+        let mut rooms: Vec<(Revision, RoomId)> = rooms
+            .iter()
+            .filter_map(|room| Some((self.rooms.get(room)?.message, *room)))
+            .filter(|place| behind.is_none_or(|behind| *place < behind))
+            .collect();
+        if rooms.len() > limit {
+            rooms.select_nth_unstable_by(limit, |one, other| other.cmp(one));
+            rooms.truncate(limit);
+        }
+        rooms.sort_unstable_by(|one, other| other.cmp(one));
+        rooms
+    }
+
+    /// Applies the store's changes to the index and sends their events to the listeners.
+    pub(super) fn apply(&mut self, found: JournalSteps) {
+        // Events carry current content, which may have been written after a user left. So users who leave later in the
+        // journal must not get that room's events.
+        let JournalSteps {
+            steps,
+            mut leaving,
+            next,
+            ..
+        } = found;
+        for JournalStep { rev, touched, news } in steps {
+            self.update(rev, touched);
+            if let Touched::Left { room, user } = touched
+                && let Some(place) = leaving.iter().position(|left| *left == (room, user))
+            {
+                leaving.swap_remove(place);
+            }
+            // A change usually has one event for one audience.
+            let mut news = news.into_iter().peekable();
+            let mut profile: Option<(Arc<User>, EncodedEvent)> = None;
+            while let Some(first) = news.next() {
+                let to = first.to;
+                let same = std::iter::from_fn(|| news.next_if(|next| next.to == to));
+                let write = |news: FeedEvent| match (&news.body, &profile) {
+                    // Encode a profile only once for all its listeners.
+                    (FeedEventBody::Profile(user), Some((same, written))) if Arc::ptr_eq(user, same) => {
+                        Some(written.clone())
+                    }
+                    _ => (self.encode)(news),
+                };
+                let user = match &first.body {
+                    FeedEventBody::Profile(user) => Some(Arc::clone(user)),
+                    _ => None,
+                };
+                let events: Vec<EncodedEvent> = std::iter::once(first).chain(same).filter_map(write).collect();
+                profile = user.zip(events.first().cloned());
+                let told = EventBatch {
+                    bytes: events.iter().map(|event| event.data.len()).sum(),
+                    events: Arc::new(events),
+                    is_ephemeral: false,
+                };
+                self.emit(to, &told, &leaving);
+            }
+            if let Touched::RoomDeleted { room } = touched {
+                // Keep the room in its members' lists: a member who reconnects must also learn of the deletion, and
+                // only this change reports it.
+                self.listeners.remove(&room);
+            }
+        }
+        self.position = next;
+    }
+
+    fn update(&mut self, rev: Revision, touched: Touched) {
+        match touched {
+            Touched::Messages { room, .. } => {
+                let (message, change) = (rev, rev);
+                self.rooms.insert(room, LastActivity { message, change });
+            }
+            Touched::Room { room }
+            | Touched::InRoom { room }
+            | Touched::Edited { room, .. }
+            | Touched::Redacted { room, .. }
+            | Touched::Receipt { room, .. }
+            | Touched::Unread { room, .. } => {
+                let (message, change) = (rev, rev);
+                // The first change of a new room creates its entry.
+                self.rooms
+                    .entry(room)
+                    .or_insert(LastActivity { message, change })
+                    .change = rev;
+            }
+            Touched::RoomDeleted { room } => {
+                self.rooms.remove(&room);
+            }
+            Touched::Joined { room, user } => self.join(room, user),
+            Touched::Left { room, user } => self.leave(room, user),
+            // The user may have been deleted, so their listeners must authenticate again.
+            Touched::User { user } => self.remove_user(user),
+            Touched::Session { .. }
+            | Touched::Lock { .. }
+            | Touched::Data { .. }
+            | Touched::Invitation { .. }
+            | Touched::Files
+            | Touched::Report { .. }
+            | Touched::Named { .. }
+            | Touched::Queues
+            | Touched::Audit => {}
+        }
+    }
+
+    fn join(&mut self, room: RoomId, user: UserId) {
+        let Some(known) = self.users.get_mut(&user) else {
+            return;
+        };
+        if let Err(place) = known.rooms.binary_search(&room) {
+            Arc::make_mut(&mut known.rooms).insert(place, room);
+            self.weight += 1;
+            if !known.senders.is_empty() {
+                self.listeners.entry(room).or_default().insert(user);
+            }
+        }
+    }
+
+    fn leave(&mut self, room: RoomId, user: UserId) {
+        let Some(known) = self.users.get_mut(&user) else {
+            return;
+        };
+        if let Ok(place) = known.rooms.binary_search(&room) {
+            Arc::make_mut(&mut known.rooms).remove(place);
+            self.weight -= 1;
+            self.drop_listener(room, user);
+        }
+    }
+
+    /// Returns all users who are listening.
+    pub(crate) fn present(&self) -> Vec<UserId> {
+        let here = |known: &IndexedUser| known.senders.iter().any(|ear| !ear.channel.is_closed());
+        let users = self.users.iter().filter(|(_, known)| here(known));
+        users.map(|(user, _)| *user).collect()
+    }
+
+    /// Sends an ephemeral event. A listener that is falling behind skips typing events. For other events its queue is
+    /// closed, so that it reloads presence.
+    pub(crate) fn emit_ephemeral(&mut self, to: Recipients, event: &'static str, data: Bytes) {
+        let told = EventBatch {
+            bytes: data.len(),
+            events: Arc::new(vec![EncodedEvent {
+                event,
+                position: self.position,
+                data,
+            }]),
+            is_ephemeral: true,
+        };
+        let listeners = match to {
+            Recipients::User(user) => vec![user],
+            Recipients::Members(room) => self.in_room(room),
+        };
+        for user in listeners {
+            let Some(known) = self.users.get_mut(&user) else {
+                continue;
+            };
+            known
+                .senders
+                .retain(|ear| match ear.channel.capacity() > STEPS_MAX / 2 {
+                    true => ear.try_send(&told),
+                    false => event == "typing",
+                });
+            if known.senders.is_empty() {
+                self.unlisten(user);
+            }
+        }
+    }
+
+    /// Sends the batch to its audience. Closes the queues that are disconnected or full; a user without queues stops
+    /// listening.
+    fn emit(&mut self, to: Recipients, told: &EventBatch, leaving: &[(RoomId, UserId)]) {
+        let mut listeners: Vec<UserId> = match to {
+            Recipients::User(user) => vec![user],
+            Recipients::Members(room) => self.in_room(room),
+        };
+        if let Recipients::Members(room) = to
+            && !leaving.is_empty()
+        {
+            listeners.retain(|user| !leaving.contains(&(room, *user)));
+        }
+        for user in listeners {
+            let Some(known) = self.users.get_mut(&user) else {
+                continue;
+            };
+            known.senders.retain(|ear| ear.try_send(told));
+            if known.senders.is_empty() {
+                self.unlisten(user);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::{Epoch, FeedEvent, FeedEventBody, PrivateEvent, SpaceId};
+
+    use super::*;
+
+    const USER: UserId = UserId(1);
+
+    fn at(revision: u64) -> Position {
+        Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(revision))
+    }
+
+    fn encode(news: FeedEvent) -> Option<EncodedEvent> {
+        let FeedEventBody::Own(PrivateEvent::Data { key }) = news.body else {
+            return None;
+        };
+        let data = format!(r#"{{"key":"{key}"}}"#).into();
+        Some(EncodedEvent {
+            event: "data",
+            position: news.position,
+            data,
+        })
+    }
+
+    fn index() -> Index {
+        let activity = (1..=4).map(|room| Activity {
+            room: RoomId(room),
+            message: Revision(room * 10),
+            change: Revision(room * 10),
+        });
+        let mut index = Index::new(at(40), activity, encode);
+        assert!(index.add_user(USER, Revision(40), vec![RoomId(3), RoomId(1), RoomId(4)]));
+        index
+    }
+
+    fn step(rev: u64, touched: Touched) -> JournalStep {
+        let to = match touched {
+            Touched::Messages { room, .. } => Recipients::Members(room),
+            _ => Recipients::User(USER),
+        };
+        let body = FeedEventBody::Own(PrivateEvent::Data { key: rev.to_string() });
+        let news = vec![FeedEvent {
+            position: at(rev),
+            to,
+            body,
+        }];
+        let rev = Revision(rev);
+        JournalStep { rev, touched, news }
+    }
+
+    fn message(rev: u64, room: u64) -> JournalStep {
+        let seq = quorate_state_machine::Seq(1);
+        step(
+            rev,
+            Touched::Messages {
+                room: RoomId(room),
+                first: seq,
+                last: seq,
+            },
+        )
+    }
+
+    fn take(index: &mut Index, steps: Vec<JournalStep>, next: Position) {
+        let leaving = steps.iter().filter_map(|step| match step.touched {
+            Touched::Left { room, user } => Some((room, user)),
+            _ => None,
+        });
+        index.apply(JournalSteps {
+            leaving: leaving.collect(),
+            steps,
+            next,
+            more: false,
+        });
+    }
+
+    fn recent(index: &Index, behind: Option<(Revision, RoomId)>, limit: usize) -> Vec<u64> {
+        let rooms = index.recent(USER, behind, limit).into_iter();
+        rooms.map(|(_, RoomId(room))| room).collect()
+    }
+
+    #[test]
+    fn the_rooms_with_the_newest_messages_come_first() {
+        let mut index = index();
+        assert_eq!(recent(&index, None, 9), [4, 3, 1]);
+        take(&mut index, vec![message(41, 1), message(42, 2)], at(42));
+        assert_eq!(recent(&index, None, 2), [1, 4]);
+        assert_eq!(recent(&index, Some((Revision(40), RoomId(4))), 2), [3]);
+    }
+
+    #[test]
+    fn a_listener_receives_only_events_of_its_rooms() {
+        let mut index = index();
+        let mut ear = index.listen(USER);
+        assert!(index.has_room(RoomId(1)) && !index.has_room(RoomId(2)));
+        let (room, user) = (RoomId(2), USER);
+        take(
+            &mut index,
+            vec![
+                message(41, 2),
+                message(42, 1),
+                step(43, Touched::Joined { room, user }),
+                message(44, 2),
+            ],
+            at(44),
+        );
+        take(
+            &mut index,
+            vec![step(45, Touched::Left { room, user }), message(46, 2)],
+            at(46),
+        );
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
+        assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 44, 45].map(at));
+        assert!(!index.has_room(RoomId(2)));
+        assert_eq!(index.changed(USER, Revision(41)), [RoomId(1)]);
+        assert!(index.sweep());
+        drop(ear);
+        assert!(!index.sweep() && !index.has_room(RoomId(1)));
+    }
+
+    /// A room's content may have been written after the user left it.
+    #[test]
+    fn a_user_who_has_left_receives_only_the_leave() {
+        let mut index = index();
+        let mut ear = index.listen(USER);
+        let (room, user) = (RoomId(1), USER);
+        let steps = vec![
+            message(41, 1),
+            message(42, 3),
+            step(43, Touched::Left { room, user }),
+            message(44, 1),
+            step(45, Touched::Joined { room, user }),
+            message(46, 1),
+        ];
+        take(&mut index, steps, at(46));
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
+        assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 45, 46].map(at));
+        // The same holds if the leave is in a later page of the journal.
+        index.apply(JournalSteps {
+            steps: vec![message(47, 1), message(48, 3)],
+            leaving: vec![(room, user)],
+            next: at(48),
+            more: true,
+        });
+        take(&mut index, vec![step(49, Touched::Left { room, user })], at(49));
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
+        assert_eq!(heard.collect::<Vec<_>>(), [48, 49].map(at));
+    }
+
+    #[test]
+    fn the_queue_of_a_slow_listener_is_closed() {
+        let mut index = index();
+        let mut ear = index.listen(USER);
+        let steps = STEPS_MAX as u64;
+        take(
+            &mut index,
+            (1..=steps + 1).map(|n| message(40 + n, 1)).collect(),
+            at(41 + steps),
+        );
+        assert!(!index.sweep());
+        let heard = std::iter::from_fn(|| ear.try_recv().ok()).count();
+        assert_eq!(heard, STEPS_MAX);
+        assert_eq!(ear.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+    }
+
+    #[test]
+    fn what_waits_for_a_listener_is_bounded_in_bytes_too() {
+        let mut index = index();
+        let large = |rev: u64, bytes: usize| {
+            let mut step = message(rev, 1);
+            step.news[0].body = FeedEventBody::Own(PrivateEvent::Data { key: "x".repeat(bytes) });
+            step
+        };
+        // A batch may exceed the limit if the queue is empty.
+        let mut ear = index.listen(USER);
+        take(&mut index, vec![large(41, QUEUE_BYTES_MAX), large(42, 1)], at(42));
+        assert!(ear.try_recv().is_ok() && ear.try_recv().is_err() && !index.has_room(RoomId(1)));
+        let mut ear = index.listen(USER);
+        take(&mut index, vec![large(43, QUEUE_BYTES_MAX / 2)], at(43));
+        ear.try_recv().ok().unwrap();
+        take(&mut index, vec![large(44, QUEUE_BYTES_MAX / 2), large(45, 1)], at(45));
+        assert!(ear.try_recv().is_ok() && ear.try_recv().is_ok());
+        take(&mut index, vec![large(46, STEP_BYTES_MAX)], at(46));
+        assert!(!index.has_room(RoomId(1)));
+    }
+
+    #[test]
+    fn the_idle_are_forgotten_first() {
+        let mut index = index();
+        let _ear = index.listen(USER);
+        let many = |from: usize, count: usize| (from..from + count).map(|room| RoomId(room as u64)).collect();
+        assert!(index.add_user(UserId(2), Revision(40), many(10, WEIGHT_MAX - 3 - 2 * USER_WEIGHT)));
+        assert!(index.add_user(UserId(3), Revision(40), many(10, 5)));
+        assert!(index.rooms(UserId(2)).is_none() && index.rooms(USER).is_some());
+        assert!(!index.add_user(UserId(4), Revision(40), many(10, WEIGHT_MAX)));
+    }
+
+    #[test]
+    fn a_change_to_a_user_closes_their_queues() {
+        let mut index = index();
+        let mut ear = index.listen(USER);
+        let gone = JournalStep {
+            rev: Revision(41),
+            touched: Touched::User { user: USER },
+            news: Vec::new(),
+        };
+        take(&mut index, vec![gone], at(41));
+        assert_eq!(ear.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+        assert!(index.rooms(USER).is_none());
+        assert_eq!(index.weight, 0);
+    }
+}

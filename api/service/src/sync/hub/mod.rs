@@ -1,0 +1,449 @@
+//! The hub of the user feed and the overview: everything that concerns one user, across all their rooms.
+//!
+//! On first use, a node starts to follow the store's journal, once for all listeners, and tracks which rooms they are
+//! in. So each event is read and encoded once and sent only to the users it concerns. Quiet rooms and rooms without
+//! listeners cost nothing. A reader that is behind, because it was offline or is slow, queries the state itself and
+//! becomes a listener when it has caught up.
+//!
+//! Each protocol has its own hub, which queues events in that protocol's [`Encoding`]. `index` tracks the listeners.
+
+mod event;
+mod index;
+
+pub use self::event::{EncodedEvent, Encoding, FRAME_BYTES, bytes_of};
+pub use self::index::{EventBatch, EventReceiver};
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use quorate_state_machine::{
+    Activity, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
+    ListMemberships, Memberships, Position, Recipients, Rejection, Revision, RoomId, Topic, UserId,
+};
+use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use self::index::{Index, LiveIndex};
+use crate::admission::budget::LARGE_BYTES;
+use crate::admission::metered::query_limited;
+use crate::admission::offload::{WorkPermits, block_in_place_if};
+use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, position_of};
+
+/// The number of rooms per query while the index is first built.
+const ROOMS_AT_ONCE: usize = 10_000;
+/// The time without listeners or requests after which a node stops following the journal.
+const IDLE_AFTER: Duration = Duration::from_secs(600);
+/// How often disconnected listeners are removed.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+/// The delay before retrying a query that the node was temporarily unable to answer.
+pub const RETRY_AFTER: Duration = Duration::from_millis(500);
+/// How long a bookmark waits for the index's lock. After that, the reader's position advances with a later bookmark.
+const POSITION_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
+/// A reader that is this many revisions behind catches up before it listens, so that new events are not queued for it
+/// meanwhile.
+const LISTEN_LAG_MAX: u64 = 1000;
+/// A reader that is more than this many revisions behind may scan its rooms instead of the journal, if that is cheaper.
+const ROOM_SCAN_LAG_MIN: u64 = 4096;
+/// A reader switches to scanning its rooms only if a page of the journal gave it fewer events than this.
+const SPARSE_EVENTS_MAX: usize = 32;
+/// The cost of scanning one room, measured in journal changes.
+const ROOM_SCAN_COST: u64 = 64;
+/// The number of attempts to read a user's memberships without locking the index, which may advance meanwhile. Later
+/// attempts hold the lock.
+const UNLOCKED_TRIES_MAX: usize = 3;
+
+/// The listeners of one protocol on this node.
+pub struct Hub {
+    replica: SharedReplica,
+    long_work: Arc<WorkPermits>,
+    request_timeout: Duration,
+    closing: CancellationToken,
+    pub(super) encoding: Encoding,
+    /// The lock is held while the index reads new changes, so that no listener is added midway. `None` if no feed has
+    /// been requested yet, or for a long time.
+    live: Mutex<Option<LiveIndex>>,
+}
+
+impl Hub {
+    pub(crate) fn new(
+        replica: SharedReplica,
+        long_work: Arc<WorkPermits>,
+        request_timeout: Duration,
+        closing: CancellationToken,
+        encoding: Encoding,
+    ) -> Arc<Self> {
+        let live = Mutex::default();
+        Arc::new(Self {
+            replica,
+            long_work,
+            request_timeout,
+            closing,
+            encoding,
+            live,
+        })
+    }
+
+    /// Returns all users who are listening.
+    pub(super) async fn present(&self) -> Vec<UserId> {
+        let live = self.live.lock().await;
+        live.as_ref().map(|live| live.index.present()).unwrap_or_default()
+    }
+
+    /// Sends events that are not stored, such as typing, to their listeners.
+    pub(super) async fn emit_ephemeral(&self, event: &'static str, all: Vec<(Recipients, Bytes)>) {
+        if let Some(live) = self.live.lock().await.as_mut() {
+            for (to, data) in all {
+                live.index.emit_ephemeral(to, event, data);
+            }
+        }
+    }
+}
+
+/// An error from reading a user feed.
+#[derive(Debug)]
+pub enum FeedError {
+    Replica(ReplicaError),
+    /// The query was refused by the state at this position.
+    Refused(Rejection, Position),
+    /// The index has no space for the user's rooms.
+    Full,
+}
+
+impl From<ReplicaError> for FeedError {
+    fn from(error: ReplicaError) -> Self {
+        FeedError::Replica(error)
+    }
+}
+
+/// The result of one step of catching up.
+pub struct CatchUp {
+    pub page: FeedPage,
+    /// The queue of events after the page. `None` if the reader is too far behind to listen, or does not want to.
+    pub receiver: Option<EventReceiver>,
+}
+
+/// The user who reads the feed.
+pub struct Reader<'a> {
+    pub caller: &'a Caller,
+    pub user: UserId,
+    /// A revision that the result must include.
+    pub at_least: Revision,
+}
+
+fn local(deadline: Instant) -> ReadOptions {
+    ReadOptions {
+        deadline,
+        level: Level::Local,
+        min_position: None,
+    }
+}
+
+fn not_ready() -> FeedError {
+    let why = "it is still loading room memberships".to_owned();
+    FeedError::Replica(ReplicaError::NotReady(why))
+}
+
+async fn lock(hub: &Hub, deadline: Instant) -> Result<MutexGuard<'_, Option<LiveIndex>>, FeedError> {
+    let lock = tokio::time::timeout_at(deadline.into(), hub.live.lock());
+    lock.await.map_err(|_| not_ready())
+}
+
+/// Returns the reader's rooms and the revision at which they were read.
+async fn memberships(hub: &Hub, reader: &Reader<'_>, deadline: Instant) -> Result<(Revision, Vec<RoomId>), FeedError> {
+    let asked = hub.replica.ask(reader.caller.clone(), ListMemberships, local(deadline));
+    let answered = asked.await?;
+    let position = position_of(&answered);
+    let refused = |rejection| FeedError::Refused(rejection, position);
+    let Memberships { user, rooms } = answered.answer.map_err(refused)?;
+    if user != reader.user {
+        let gone = Rejection::new(Code::Unauthenticated, "the user no longer exists");
+        return Err(refused(gone));
+    }
+    Ok((answered.revision, rooms))
+}
+
+/// Locks the index, once it contains the reader's user and has reached `reader.at_least`.
+async fn lock_index_for<'a>(
+    hub: &'a Arc<Hub>,
+    reader: &Reader<'_>,
+    deadline: Instant,
+) -> Result<MappedMutexGuard<'a, LiveIndex>, FeedError> {
+    let mut learnt = None;
+    for tries in 0.. {
+        if Instant::now() >= deadline {
+            break;
+        }
+        let mut state = lock(hub, deadline).await?;
+        let mut is_known = false;
+        if let Some(following) = &mut *state {
+            if following.index.position.revision < reader.at_least {
+                // This node has applied the revision, so advance the index here instead of waiting for its task.
+                if let Progress::Lost = following.step(hub, deadline).await? {
+                    *state = None;
+                }
+                continue;
+            }
+            if following.index.rooms(reader.user).is_none() {
+                if tries >= UNLOCKED_TRIES_MAX {
+                    learnt = Some(memberships(hub, reader, deadline).await?);
+                }
+                let is_of_now = |(seen, _): &(Revision, _)| *seen >= following.index.position.revision;
+                if let Some((seen, rooms)) = learnt.take().filter(is_of_now)
+                    && !following.index.add_user(reader.user, seen, rooms)
+                {
+                    return Err(FeedError::Full);
+                }
+            }
+            is_known = following.index.rooms(reader.user).is_some();
+            following.used = Instant::now();
+        }
+        if is_known {
+            let known = MutexGuard::map(state, |state| state.as_mut().expect("the index was present above"));
+            return Ok(known);
+        }
+        let is_begun = state.is_some();
+        drop(state);
+        // This also refuses callers that have no feed, before any work is done for them.
+        learnt = Some(memberships(hub, reader, deadline).await?);
+        if !is_begun {
+            // After a time-out the index is still built, for later requests.
+            let _ = tokio::time::timeout_at(deadline.into(), begin(hub)).await;
+        }
+    }
+    Err(not_ready())
+}
+
+/// Waits until the index contains the reader's user.
+pub async fn wait_for_index(hub: &Arc<Hub>, reader: &Reader<'_>) -> Result<(), FeedError> {
+    let deadline = Instant::now() + hub.request_timeout;
+    lock_index_for(hub, reader, deadline).await.map(drop)
+}
+
+/// Whether a reader listens for new events after catching up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Listen {
+    /// The reader makes a single request.
+    Never,
+    /// The reader listens as soon as it has nearly caught up.
+    WhenNear,
+    /// The reader had caught up before, so it listens immediately, however far behind it is.
+    Immediately,
+}
+
+/// Returns the events that the reader has missed, and a queue for later events. Returns `None` if a query would read
+/// more than `bytes_max` bytes of rows.
+pub async fn catch_up(
+    hub: &Arc<Hub>,
+    reader: &Reader<'_>,
+    after: Position,
+    stays: Listen,
+    bytes_max: usize,
+) -> Result<Option<CatchUp>, FeedError> {
+    let deadline = Instant::now() + hub.request_timeout;
+    let user = reader.user;
+    let (rooms, changed, through, ear) = {
+        let mut following = lock_index_for(hub, reader, deadline).await?;
+        let index = &mut following.index;
+        // The reader's position may be ahead of the index.
+        let through = index.seen(user).max(after.revision);
+        let behind = through.0 - after.revision.0;
+        let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && behind < LISTEN_LAG_MAX);
+        let ear = listens.then(|| index.listen(user));
+        // If the reader has seen only part of a revision, that revision must be included.
+        let since = match after.index {
+            Position::WHOLE => after.revision,
+            _ => Revision(after.revision.0.saturating_sub(1)),
+        };
+        let changed = (behind > ROOM_SCAN_LAG_MIN).then(|| index.changed(user, since));
+        let changed = changed.filter(|changed| changed.len() as u64 * ROOM_SCAN_COST < behind);
+        (index.rooms(user).unwrap_or_default(), changed, through, ear)
+    };
+    // Only small steps are paced; a large step already holds a permit.
+    if bytes_max <= LARGE_BYTES && (through > after.revision || after.index != Position::WHOLE) {
+        hub.long_work.pace().await;
+    }
+    let ask = async |after, far: Option<&[RoomId]>| {
+        let (caller, options) = (reader.caller, local(deadline));
+        let answered = match far {
+            None => {
+                let news = GetFeed {
+                    user,
+                    after,
+                    through,
+                    rooms: &rooms,
+                };
+                query_limited(&hub.replica, caller, news, options, bytes_max).await?
+            }
+            Some(rooms) => {
+                let news = GetFeedByRooms {
+                    user,
+                    after,
+                    through,
+                    rooms,
+                };
+                query_limited(&hub.replica, caller, news, options, bytes_max).await?
+            }
+        };
+        let Some(answered) = answered else { return Ok(None) };
+        let position = position_of(&answered);
+        let page = answered.answer.map_err(|refused| FeedError::Refused(refused, position));
+        page.map(Some)
+    };
+    let Some(mut page) = ask(after, None).await? else {
+        return Ok(None);
+    };
+    // Little in the journal concerns this reader, so scan its changed rooms instead.
+    if let Some(changed) = changed
+        && page.more
+        && page.news.len() < SPARSE_EVENTS_MAX
+    {
+        let Some(far) = ask(page.next, Some(&changed)).await? else {
+            return Ok(None);
+        };
+        page.news.extend(far.news);
+        (page.next, page.more) = (far.next, far.more);
+    }
+    let ear = ear.filter(|_| !page.more);
+    Ok(Some(CatchUp { page, receiver: ear }))
+}
+
+/// Returns the position at which the feed continues, and the reader's rooms, newest message first.
+pub async fn recent(
+    hub: &Arc<Hub>,
+    reader: &Reader<'_>,
+    behind: Option<(Revision, RoomId)>,
+    limit: usize,
+) -> Result<(Position, Vec<(Revision, RoomId)>), FeedError> {
+    let deadline = Instant::now() + hub.request_timeout;
+    let following = lock_index_for(hub, reader, deadline).await?;
+    let index = &following.index;
+    Ok((index.position, index.recent(reader.user, behind, limit)))
+}
+
+/// Returns the position up to which events were queued for all listeners.
+pub async fn emitted_position(hub: &Hub) -> Option<Position> {
+    let state = tokio::time::timeout(POSITION_LOCK_TIMEOUT, hub.live.lock())
+        .await
+        .ok()?;
+    Some(state.as_ref()?.index.position)
+}
+
+/// The index's progress after a step.
+enum Progress {
+    Behind,
+    CaughtUp,
+    /// The journal does not cover the index's position, so the index must be rebuilt.
+    Lost,
+}
+
+impl LiveIndex {
+    /// Applies the next page of the journal to the index.
+    async fn step(&mut self, hub: &Hub, deadline: Instant) -> Result<Progress, ReplicaError> {
+        let question = FollowJournal {
+            after: self.index.position,
+            audience: &self.index,
+        };
+        let answered = hub.replica.ask(Caller::Root, question, local(deadline)).await?;
+        let Ok(Some(found)) = answered.answer else {
+            return Ok(Progress::Lost);
+        };
+        let more = found.more;
+        let news = found.steps.iter().flat_map(|step| &step.news);
+        let is_long = news.map(event::work_bytes).sum::<usize>() > LARGE_BYTES;
+        block_in_place_if(is_long, || self.index.apply(found));
+        Ok(if more { Progress::Behind } else { Progress::CaughtUp })
+    }
+
+    /// Returns whether there are no listeners and no recent requests.
+    fn is_idle(&mut self) -> bool {
+        if self.swept.elapsed() < SWEEP_INTERVAL {
+            return false;
+        }
+        self.swept = Instant::now();
+        !self.index.sweep() && self.used.elapsed() > IDLE_AFTER
+    }
+}
+
+/// Builds the index and starts following the journal. It runs in its own task, so that it completes even if the request
+/// is dropped.
+async fn begin(hub: &Arc<Hub>) {
+    let hub = Arc::clone(hub);
+    let begun = tokio::spawn(async move {
+        let mut state = hub.live.lock().await;
+        if state.is_none() {
+            match read_all(&hub).await {
+                Ok(index) => {
+                    *state = Some(LiveIndex {
+                        index,
+                        used: Instant::now(),
+                        swept: Instant::now(),
+                        _task: AbortOnDropHandle::new(tokio::spawn(follow(Arc::clone(&hub)))),
+                    });
+                }
+                Err(error) => tracing::debug!(%error, "failed to load room memberships"),
+            }
+        }
+    });
+    // A panic in the task leaves no state behind, and the next request tries again.
+    let _ = begun.await;
+}
+
+async fn read_all(hub: &Hub) -> Result<Index, ReplicaError> {
+    let deadline = || Instant::now() + hub.request_timeout;
+    // Read the position first, so that the journal covers rooms that change while they are listed.
+    let position = position_of(&hub.replica.ask(Caller::Root, GetPosition, local(deadline())).await?);
+    let mut rooms: Vec<Activity> = Vec::new();
+    loop {
+        let question = ListActivity {
+            after: rooms.last().map(|last| last.room),
+            limit: ROOMS_AT_ONCE,
+        };
+        let answered = hub.replica.ask(Caller::Root, question, local(deadline())).await?;
+        let part = answered.answer.expect("root may list all rooms");
+        let is_last = part.len() < ROOMS_AT_ONCE;
+        rooms.extend(part);
+        if is_last {
+            return Ok(Index::new(position, rooms, hub.encoding.event));
+        }
+    }
+}
+
+/// Keeps the index up to date with the store until it is idle.
+async fn follow(hub: Arc<Hub>) {
+    let mut hints = hub.replica.watch(Topic::Journal);
+    let mut shutting_down = hub.replica.shutting_down();
+    loop {
+        // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
+        hints.mark_unchanged();
+        let stands = {
+            let mut state = hub.live.lock().await;
+            let Some(following) = state.as_mut() else { return };
+            let stands = match following.is_idle() {
+                true => Ok(Progress::Lost),
+                false => {
+                    let deadline = Instant::now() + hub.request_timeout;
+                    following.step(&hub, deadline).await
+                }
+            };
+            if let Ok(Progress::Lost) = stands {
+                // Dropping the index closes all queues, which makes the listeners catch up from the state.
+                *state = None;
+                return;
+            }
+            stands
+        };
+        let again = match stands {
+            Ok(Progress::Behind) => Duration::ZERO,
+            Ok(_) => SWEEP_INTERVAL,
+            Err(_) => RETRY_AFTER,
+        };
+        tokio::select! {
+            hint = hints.changed() => if hint.is_err() { return },
+            () = tokio::time::sleep(again) => {}
+            () = hub.closing.cancelled() => return,
+            () = &mut shutting_down => return,
+        }
+    }
+}

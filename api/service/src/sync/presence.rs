@@ -1,0 +1,490 @@
+//! Tracks who is typing and who is online. Nodes exchange this by gossip and do not store it. It expires unless it is
+//! repeated, so it clears by itself when a client or a node dies.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use quorate_client::wire::PresenceState;
+use quorate_state_machine::limits::USER_LOOKUP_MAX;
+use quorate_state_machine::{Caller, FindUsers, Recipients, RoomId, UserId};
+use serde::{Deserialize, Serialize};
+use tokio::sync::broadcast;
+use tokio::sync::broadcast::error::RecvError;
+
+use crate::error::Error;
+use crate::push::feeds;
+use crate::replica::{Level, ReadOptions};
+use crate::service::Service;
+
+/// How often a node announces the users who have a feed open on it.
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(15);
+/// How long a user stays online after the last announcement.
+const PRESENCE_TTL: Duration = Duration::from_secs(60);
+/// How often expired users are removed.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
+/// The maximum number of users tracked as present, at about 100 bytes each. Further users are shown as offline.
+const USERS_MAX: usize = 1 << 20;
+/// The maximum number of users in one gossip message, which keeps it below 64 KiB.
+const USERS_PER_MESSAGE_MAX: usize = 1000;
+/// The capacity of the queue through which a node receives its own gossip.
+const LOOPBACK_QUEUE_MAX: usize = 1024;
+
+/// The maximum number of users whose presence one feed may watch.
+pub const WATCHED_MAX: usize = 500;
+
+/// Typing events are not sent in rooms with more members than this.
+pub const TYPING_MEMBERS_MAX: u64 = 1000;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) enum Gossip {
+    Typing {
+        room: u64,
+        name: String,
+        user: String,
+        typing: bool,
+    },
+    Here(Vec<Heartbeat>),
+    /// Asks which users have a feed open. Sent by the node that is about to send them push notifications.
+    WhoFollows(feeds::FeedQuery),
+    Follow(feeds::FeedReply),
+}
+
+impl Gossip {
+    pub(crate) fn bytes(&self) -> Bytes {
+        Bytes::from(serde_json::to_vec(self).expect("gossip has only strings and numbers"))
+    }
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Heartbeat {
+    user: u64,
+    chosen: Option<UserStatus>,
+}
+
+/// The presence state and status that a user has set.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct UserStatus {
+    state: PresenceState,
+    status: Option<String>,
+    /// The time of the change on the replicated clock. The latest change wins.
+    at_ms: u64,
+}
+
+pub struct Presence {
+    table: Mutex<PresenceTable>,
+    /// The channel that delivers this node's gossip to itself.
+    loopback: broadcast::Sender<Bytes>,
+}
+
+#[derive(Default)]
+struct PresenceTable {
+    users: HashMap<UserId, UserPresence>,
+    /// The watchers of each user.
+    watched: HashMap<UserId, Vec<Watcher>>,
+    next_watch: u64,
+}
+
+struct UserPresence {
+    expires_at: Instant,
+    chosen: Option<UserStatus>,
+    /// The presence that was last reported to watchers.
+    reported: PresenceView,
+}
+
+struct Watcher {
+    watch: u64,
+    listener: UserId,
+    name: Arc<str>,
+}
+
+pub type PresenceView = (PresenceState, Option<String>);
+
+const OFFLINE: PresenceView = (PresenceState::Offline, None);
+
+impl UserPresence {
+    fn view(&self, now: Instant) -> PresenceView {
+        match &self.chosen {
+            _ if self.expires_at <= now => OFFLINE,
+            None => (PresenceState::Online, None),
+            Some(chosen) => (chosen.state, chosen.status.clone()),
+        }
+    }
+}
+
+/// A subscription to the presence of some users. It ends when it is dropped.
+pub struct Watch {
+    presence: Weak<Presence>,
+    watch: u64,
+    listener: UserId,
+    people: Vec<(UserId, Arc<str>)>,
+}
+
+impl Watch {
+    /// Returns the current presence of each watched user.
+    pub fn current(&self) -> Vec<PresenceChange> {
+        let Some(presence) = self.presence.upgrade() else {
+            return Vec::new();
+        };
+        let (known, now) = (presence.lock(), Instant::now());
+        let change = |(user, name): &(UserId, Arc<str>)| PresenceChange {
+            listener: self.listener,
+            name: Arc::clone(name),
+            view: known.users.get(user).map_or(OFFLINE, |person| person.view(now)),
+        };
+        self.people.iter().map(change).collect()
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        if let Some(presence) = self.presence.upgrade() {
+            let mut known = presence.lock();
+            for (user, _) in &self.people {
+                if let Entry::Occupied(mut watchers) = known.watched.entry(*user) {
+                    watchers.get_mut().retain(|watcher| watcher.watch != self.watch);
+                    if watchers.get().is_empty() {
+                        watchers.remove();
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Presence {
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(Self {
+            table: Mutex::default(),
+            loopback: broadcast::channel(LOOPBACK_QUEUE_MAX).0,
+        })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, PresenceTable> {
+        self.table.lock().expect("nothing panics while it holds the lock")
+    }
+
+    pub fn get(&self, user: UserId) -> PresenceView {
+        let known = self.lock();
+        known
+            .users
+            .get(&user)
+            .map_or(OFFLINE, |person| person.view(Instant::now()))
+    }
+
+    /// Returns whether the user's presence lasts long enough that it need not be announced again yet.
+    fn is_fresh(&self, user: UserId) -> bool {
+        let known = self.lock();
+        let until = known.users.get(&user).map(|person| person.expires_at);
+        until.is_some_and(|until| until > Instant::now() + PRESENCE_TTL / 2)
+    }
+
+    /// Returns the timestamp for a new status. It is later than the user's previous one, even if the clock is behind.
+    fn next_status_time_ms(&self, user: UserId, now_ms: u64) -> u64 {
+        let known = self.lock();
+        let before = known.users.get(&user).and_then(|person| person.chosen.as_ref());
+        before.map_or(now_ms, |before| now_ms.max(before.at_ms + 1))
+    }
+
+    /// Subscribes the listener to the presence changes of these users.
+    pub fn watch(self: &Arc<Self>, listener: UserId, people: Vec<(UserId, String)>) -> Watch {
+        let mut known = self.lock();
+        let watch = known.next_watch;
+        known.next_watch += 1;
+        let people: Vec<(UserId, Arc<str>)> = people.into_iter().map(|(user, name)| (user, name.into())).collect();
+        for (user, name) in &people {
+            let name = Arc::clone(name);
+            let watcher = Watcher { watch, listener, name };
+            known.watched.entry(*user).or_default().push(watcher);
+        }
+        Watch {
+            presence: Arc::downgrade(self),
+            watch,
+            listener,
+            people,
+        }
+    }
+}
+
+/// A change in a user's presence, addressed to one listener.
+pub struct PresenceChange {
+    listener: UserId,
+    pub name: Arc<str>,
+    pub view: PresenceView,
+}
+
+impl PresenceTable {
+    fn record_heartbeat(&mut self, here: Heartbeat, now: Instant) -> Vec<PresenceChange> {
+        let user = UserId(here.user);
+        if !self.users.contains_key(&user) && self.users.len() >= USERS_MAX {
+            return Vec::new();
+        }
+        let person = self.users.entry(user).or_insert(UserPresence {
+            expires_at: now,
+            chosen: None,
+            reported: OFFLINE,
+        });
+        person.expires_at = now + PRESENCE_TTL;
+        let at_ms = |chosen: &Option<UserStatus>| chosen.as_ref().map(|chosen| chosen.at_ms);
+        if at_ms(&here.chosen) > at_ms(&person.chosen) {
+            person.chosen = here.chosen;
+        }
+        self.report_change(user, now)
+    }
+
+    /// Returns a change for each watcher if the user's presence differs from what was last reported.
+    fn report_change(&mut self, user: UserId, now: Instant) -> Vec<PresenceChange> {
+        let Some(person) = self.users.get_mut(&user) else {
+            return Vec::new();
+        };
+        let shown = person.view(now);
+        if person.reported == shown {
+            return Vec::new();
+        }
+        person.reported = shown.clone();
+        let watchers = self.watched.get(&user).into_iter().flatten();
+        let change = |watcher: &Watcher| PresenceChange {
+            listener: watcher.listener,
+            name: Arc::clone(&watcher.name),
+            view: shown.clone(),
+        };
+        watchers.map(change).collect()
+    }
+
+    fn sweep(&mut self, now: Instant) -> Vec<PresenceChange> {
+        let over = self.users.iter().filter(|(_, person)| person.expires_at <= now);
+        let over: Vec<UserId> = over.map(|(user, _)| *user).collect();
+        let changes = over.iter().flat_map(|user| self.report_change(*user, now)).collect();
+        for user in over {
+            self.users.remove(&user);
+        }
+        changes
+    }
+}
+
+impl Service {
+    fn gossip(&self, whisper: &Gossip) {
+        let bytes = whisper.bytes();
+        // This fails only if the presence task is not running.
+        let _ = self.presence.loopback.send(bytes.clone());
+        self.replica.whisper(bytes);
+    }
+
+    pub fn announce_typing(&self, (room, name): (RoomId, String), user: String, typing: bool) {
+        self.gossip(&Gossip::Typing {
+            room: room.0,
+            name,
+            user,
+            typing,
+        });
+    }
+
+    /// Announces that the user has a feed open on this node, or has set a status.
+    pub fn announce_presence(&self, user: UserId, chosen: Option<(PresenceState, Option<String>)>) {
+        if chosen.is_none() && self.presence.is_fresh(user) {
+            return;
+        }
+        let chosen = chosen.map(|(state, status)| UserStatus {
+            state,
+            status,
+            at_ms: self
+                .presence
+                .next_status_time_ms(user, self.replica.status().elapsed_ms),
+        });
+        self.gossip(&Gossip::Here(vec![Heartbeat { user: user.0, chosen }]));
+    }
+
+    /// Announces all users who have a feed open on this node, with the status that each has set.
+    async fn announce_local_users(&self) {
+        let mut present = Vec::new();
+        for hub in self.hubs() {
+            present.extend(hub.present().await);
+        }
+        let here = |user: &UserId| {
+            let known = self.presence.lock();
+            Heartbeat {
+                user: user.0,
+                chosen: known.users.get(user).and_then(|person| person.chosen.clone()),
+            }
+        };
+        for part in present.chunks(USERS_PER_MESSAGE_MAX) {
+            self.gossip(&Gossip::Here(part.iter().map(here).collect()));
+        }
+    }
+
+    async fn emit_presence_changes(&self, changes: Vec<PresenceChange>) {
+        if changes.is_empty() {
+            return;
+        }
+        for hub in self.hubs() {
+            let encode = |change: &PresenceChange| (Recipients::User(change.listener), (hub.encoding.presence)(change));
+            let events = changes.iter().map(encode).collect();
+            hub.emit_ephemeral("presence", events).await;
+        }
+    }
+
+    async fn handle_gossip(&self, bytes: &[u8]) {
+        // Ignore messages that this build cannot parse. They come from a newer one.
+        let Ok(whisper) = serde_json::from_slice(bytes) else {
+            return;
+        };
+        match whisper {
+            Gossip::Typing {
+                room,
+                name,
+                user,
+                typing,
+            } => {
+                for hub in self.hubs() {
+                    let data = (hub.encoding.typing)(&name, &user, typing);
+                    hub.emit_ephemeral("typing", vec![(Recipients::Members(RoomId(room)), data)])
+                        .await;
+                }
+            }
+            Gossip::WhoFollows(question) => {
+                let answer = self.push.feeds.reply(self.replica.status().node, &question);
+                self.replica.whisper(Gossip::Follow(answer).bytes());
+            }
+            Gossip::Follow(answer) => self.push.feeds.handle_reply(answer),
+            Gossip::Here(people) => {
+                let now = Instant::now();
+                let changes = {
+                    let mut known = self.presence.lock();
+                    people
+                        .into_iter()
+                        .flat_map(|here| known.record_heartbeat(here, now))
+                        .collect()
+                };
+                self.emit_presence_changes(changes).await;
+            }
+        }
+    }
+}
+
+/// Looks up the users whose presence a feed will report. Unknown names are skipped.
+pub async fn find(
+    service: &Service,
+    caller: &Caller,
+    names: Vec<String>,
+    deadline: Instant,
+) -> Result<Vec<(UserId, String)>, Error> {
+    if names.len() > WATCHED_MAX {
+        return Err(Error::bad_request(format!(
+            "presence can name at most {WATCHED_MAX} users"
+        )));
+    }
+    names
+        .iter()
+        .try_for_each(|name| quorate_state_machine::names::check("presence", name))
+        .map_err(Error::refused)?;
+    let mut found = Vec::with_capacity(names.len());
+    for part in names.chunks(USER_LOOKUP_MAX) {
+        let users = FindUsers {
+            names: part.to_vec(),
+            ids: Vec::new(),
+        };
+        let options = ReadOptions {
+            deadline,
+            level: Level::Local,
+            min_position: None,
+        };
+        let asked = service.replica.ask(caller.clone(), users, options).await;
+        let asked = asked.map_err(|error| Error::from_replica(error, true, ""))?;
+        let users = asked.answer.map_err(Error::refused)?;
+        found.extend(users.into_iter().map(|user| (user.id, user.user)));
+    }
+    Ok(found)
+}
+
+/// Handles gossip and announces this node's users until the node shuts down.
+pub(crate) async fn run(service: Weak<Service>) {
+    let Some(first) = service.upgrade() else { return };
+    let (mut others, mut own) = (first.replica.whispers(), first.presence.loopback.subscribe());
+    let closing = first.closing.clone();
+    drop(first);
+    let mut look = tokio::time::interval(SWEEP_INTERVAL);
+    let mut said = Instant::now();
+    loop {
+        let heard = tokio::select! {
+            () = closing.cancelled() => return,
+            heard = others.recv() => Some(heard),
+            heard = own.recv() => Some(heard),
+            _ = look.tick() => None,
+        };
+        let Some(service) = service.upgrade() else { return };
+        match heard {
+            Some(Ok(bytes)) => service.handle_gossip(&bytes).await,
+            // Missed gossip is harmless, because it would have expired within a minute.
+            Some(Err(RecvError::Lagged(_))) => {}
+            Some(Err(RecvError::Closed)) => return,
+            None => {
+                service.push.feeds.sweep(Instant::now());
+                let changes = service.presence.lock().sweep(Instant::now());
+                service.emit_presence_changes(changes).await;
+                if said.elapsed() >= ANNOUNCE_INTERVAL {
+                    service.announce_local_users().await;
+                    said = Instant::now();
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ANN: UserId = UserId(1);
+    const BOB: UserId = UserId(2);
+
+    fn here(user: UserId, state: Option<(PresenceState, u64)>) -> Heartbeat {
+        let chosen = state.map(|(state, at_ms)| UserStatus {
+            state,
+            status: None,
+            at_ms,
+        });
+        Heartbeat { user: user.0, chosen }
+    }
+
+    fn states(changes: Vec<PresenceChange>) -> Vec<(UserId, PresenceState)> {
+        changes
+            .into_iter()
+            .map(|change| (change.listener, change.view.0))
+            .collect()
+    }
+
+    #[test]
+    fn presence_expires_without_heartbeats() {
+        let presence = Presence::new();
+        let watch = presence.watch(BOB, vec![(ANN, "ann".to_owned())]);
+        assert_eq!(states(watch.current()), [(BOB, PresenceState::Offline)]);
+        let begun = Instant::now();
+        let mut known = presence.lock();
+        assert_eq!(
+            states(known.record_heartbeat(here(ANN, None), begun)),
+            [(BOB, PresenceState::Online)]
+        );
+        assert!(known.record_heartbeat(here(ANN, None), begun).is_empty(), "no change");
+        assert!(known.sweep(begun + PRESENCE_TTL / 2).is_empty());
+        assert_eq!(
+            states(known.sweep(begun + PRESENCE_TTL)),
+            [(BOB, PresenceState::Offline)]
+        );
+        assert!(known.users.is_empty());
+        drop(known);
+        drop(watch);
+        assert!(presence.lock().watched.is_empty());
+        assert!(presence.lock().record_heartbeat(here(ANN, None), begun).is_empty());
+    }
+
+    #[test]
+    fn the_latest_status_wins_in_any_arrival_order() {
+        let (mut known, now) = (PresenceTable::default(), Instant::now());
+        known.record_heartbeat(here(ANN, Some((PresenceState::Away, 7))), now);
+        known.record_heartbeat(here(ANN, Some((PresenceState::Online, 5))), now);
+        known.record_heartbeat(here(ANN, None), now);
+        assert_eq!(known.users[&ANN].view(now).0, PresenceState::Away);
+    }
+}

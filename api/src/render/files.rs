@@ -1,0 +1,22 @@
+//! Renders the metadata of files.
+
+use quorate_client::wire;
+use quorate_state_machine::files::{File, unpack};
+
+pub(crate) fn view(file: File) -> wire::File {
+    let (width, height) = file.pixels.unzip();
+    wire::File {
+        id: file.id.to_string(),
+        bytes: file.content.bytes,
+        type_: file.media_type,
+        digest: file.content.digest.to_string(),
+        name: file.name,
+        width,
+        height,
+    }
+}
+
+/// Returns a message's files. As with attributes, undecodable data is skipped so that it does not fail the whole page.
+pub(crate) fn of_message(packed: &[u8]) -> Vec<wire::File> {
+    unpack(packed).unwrap_or_default().into_iter().map(view).collect()
+}

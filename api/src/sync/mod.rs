@@ -1,3 +1,0 @@
-//! What connected users learn as it happens.
-
-pub(crate) mod presence;
