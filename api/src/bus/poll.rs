@@ -4,6 +4,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 use quorate_state_machine::changes::{ChangeKind, ChangeSelector, GetFollowerTopics};
 use quorate_state_machine::consumers::Queue;
@@ -11,10 +12,9 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::hints::Hints;
-use crate::feed;
-use crate::problem::Problem;
-use crate::replica::Level;
-use crate::request::{Call, ReadIntent};
+use crate::http::problem::Problem;
+use crate::http::request::{Call, ReadIntent};
+use crate::streams::feed;
 
 /// The minimum time between two checks of one poll.
 const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(50);

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use quorate_api::replica::ReplicaError;
 use quorate_api::{Accounts, ApiConfig, RootToken};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::audit::{self, AuditAction, Record};
 use quorate_state_machine::{Command, Epoch, KeepAudit, NoteAudit, Position, Revision, SpaceId};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::caller::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::memory::MemoryReplica;
 use crate::sockets::{TestServer, read_to_end};
 use crate::stream::Stream;

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::replica::{
+use quorate_service::replica::{
     AdminError, ChangeKind, ChangeStep, MembershipChange, NewNode, NodeHash, ReplicaError, Verification,
 };
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply};
+use crate::harness::{Node, Reply};
 use crate::memory::AdminCall;
 
 const NODES: &str = "/v1/cluster/nodes";

@@ -4,12 +4,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Command, Revision, TrimJournal};
 use serde_json::{Value, json};
 
-use crate::caller::{Node, Reply, with_timeout};
 use crate::changes::{ANN, pluck, put, until, until_waiting};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::stream::limits;
 
 const GROUP: &str = "/v1/consumers/mailer";

@@ -1,9 +1,9 @@
 //! Tests elections: the leader, the fencing token, and the stream with every way in which it can end.
 
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use serde_json::{Value, json};
 
-use crate::caller::Node;
+use crate::harness::Node;
 use crate::stream::{Stream, limits, until_metric};
 
 const BILLING: &str = "/v1/elections/billing";

@@ -1,10 +1,10 @@
 //! Tests users, rooms and members from creation to deletion, and the node's health, status and metrics routes.
 
-use quorate_api::replica::RaftState;
+use quorate_service::replica::RaftState;
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::json;
 
-use crate::caller::Node;
+use crate::harness::Node;
 
 #[tokio::test]
 async fn a_user_from_creation_to_deletion() {

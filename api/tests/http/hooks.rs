@@ -8,15 +8,15 @@ use axum::Router;
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode, Uri};
 use quorate_api::ApiConfig;
-use quorate_api::replica::{RaftState, ReplicaError};
 use quorate_client::HookSecret;
 use quorate_client::wire::HookEvent;
+use quorate_service::replica::{RaftState, ReplicaError};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::caller::Node;
 use crate::changes::{ANN, BOB, has_metric, pluck, put, until};
 use crate::consumers::reads_during_sends;
+use crate::harness::Node;
 
 const HOOK: &str = "/v1/hooks/crm";
 /// A pseudo status that makes the receiver never respond.

@@ -8,12 +8,12 @@ use axum::Router;
 use http::{StatusCode, Uri};
 use jiff::{SignedDuration, Timestamp};
 use quorate_api::ApiConfig;
-use quorate_api::replica::{RaftState, ReplicaError};
+use quorate_service::replica::{RaftState, ReplicaError};
 use quorate_state_machine::Command;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::caller::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, with_timeout};
 use crate::stream::Stream;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");

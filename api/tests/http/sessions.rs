@@ -11,7 +11,7 @@ use quorate_state_machine::{Caller, Command, CreateSession, UpdateUser};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, request, with_timeout};
+use crate::harness::{Node, Reply, request, with_timeout};
 
 const SESSIONS: &str = "/v1/sessions";
 const CURRENT: &str = "/v1/sessions/current";
@@ -475,7 +475,7 @@ async fn an_unknown_session_is_checked_linearizably_before_it_is_refused() {
         .iter()
         .map(|read| read.level)
         .collect();
-    use quorate_api::replica::Level::{Linearizable, Present};
+    use quorate_service::replica::Level::{Linearizable, Present};
     assert_eq!(levels, [Present, Linearizable]);
 }
 

@@ -6,14 +6,14 @@ use std::time::Duration;
 use axum::body::Body;
 use http::StatusCode;
 use http_body_util::BodyExt;
-use quorate_api::replica::ReplicaError;
 use quorate_api::{ApiConfig, Limits};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Command, CreateRoom, DeleteRoom, RoomKind};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::caller::{Node, Reply, request, with_timeout};
 use crate::contract;
+use crate::harness::{Node, Reply, request, with_timeout};
 
 pub(crate) const STREAM: &str = "/v1/rooms/hall/stream";
 

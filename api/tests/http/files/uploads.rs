@@ -6,10 +6,10 @@ use std::time::Duration;
 use axum::body::Body;
 use futures::{StreamExt, stream};
 use quorate_api::ApiConfig;
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 
 use super::{ANN, BOB, upload};
-use crate::caller::Node;
+use crate::harness::Node;
 
 async fn small_node() -> Node {
     let mut config = ApiConfig::default();

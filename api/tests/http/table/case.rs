@@ -5,10 +5,10 @@ use std::fmt;
 use axum::body::Body;
 use http::Request;
 use quorate_api::Limits;
-use quorate_api::replica::{AdminError, NodeStatus, ReplicaError};
+use quorate_service::replica::{AdminError, NodeStatus, ReplicaError};
 
-use super::world::Fixture;
-use crate::caller::request;
+use super::fixture::Fixture;
+use crate::harness::request;
 use crate::identities;
 
 #[derive(Clone)]

@@ -1,0 +1,210 @@
+//! Routes to upload files, download them, and create download links.
+
+use std::io;
+
+use axum::body::Body;
+use axum::response::Response;
+use bytes::Bytes;
+use futures::StreamExt;
+use http::{HeaderValue, Method, StatusCode, header};
+use http_body_util::BodyStream;
+use quorate_client::wire;
+use quorate_service::files::link::Link;
+use quorate_service::files::thumbnails::{SIDE_MAX, Size};
+use quorate_service::files::{download, upload};
+use quorate_service::replica::Level;
+use quorate_state_machine::{Code, FileId, GetFile, fields};
+use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::http::body::Streamed;
+use crate::http::download::Served;
+use crate::http::operation::{Operation, Parameter, RatePolicy};
+use crate::http::params::{Params, number};
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::{Call, ReadIntent};
+use crate::http::{checks, headers};
+use crate::render::files;
+use crate::render::time::format_ms;
+use crate::routes::Table;
+
+const NAME: Parameter = Parameter::optional(
+    "name",
+    || json!({"type": "string", "minLength": 1, "maxLength": 255, "format": "quorate-file-name"}),
+    "The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes.",
+);
+const WIDTH: Parameter = Parameter::optional(
+    "width",
+    side_schema,
+    "Scale a picture down to at most this many pixels wide.",
+);
+const HEIGHT: Parameter = Parameter::optional(
+    "height",
+    side_schema,
+    "Scale a picture down to at most this many pixels high.",
+);
+const LINK: Parameter = Parameter::optional(
+    "link",
+    || json!({"type": "string", "format": "quorate-link"}),
+    "A link created by `linkFile`. It authorizes the download without a token.",
+);
+
+fn side_schema() -> Value {
+    json!({"type": "integer", "minimum": 1, "maximum": SIDE_MAX})
+}
+
+pub(super) fn routes(table: Table) -> Table {
+    const ID: &str = "The file's id.";
+    let link = Operation {
+        method: Method::POST,
+        ..Operation::ephemeral("/v1/files/{file}/link", "linkFile", "Create a link that needs no token")
+    };
+    table
+        .section("Files")
+        .add(
+            Operation::post("/v1/files", "uploadFile", "Upload a file")
+                .description("The body is the file. A file is deleted once no message or avatar has used it for a day.")
+                .query(&[NAME])
+                .created::<wire::File>()
+                .streamed()
+                .errors(&[Code::Conflict]),
+            upload,
+        )
+        .add(
+            Operation::read(
+                "/v1/files/{file}",
+                "getFile",
+                "Download a file, a range of it, or a scaled-down picture",
+            )
+            .description(
+                "Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.",
+            )
+            .segment::<wire::schema::FileId>("file", ID)
+            .rate(RatePolicy::UserOrLink)
+            .query(&[WIDTH, HEIGHT, LINK])
+            .errors(&[Code::Forbidden, Code::Invalid])
+            .file(),
+            download,
+        )
+        .add(
+            link.description(
+                "The link is valid on every node for 15 minutes, as long as the caller may read the file.",
+            )
+            .segment::<wire::schema::FileId>("file", ID)
+            .errors(&[Code::Forbidden])
+            .responds::<wire::FileLink>(200),
+            create_link,
+        )
+}
+
+async fn upload(call: Call) -> Result<Response, Problem> {
+    let streamed: &Streamed = call
+        .parts
+        .extensions
+        .get()
+        .expect("the operation is declared as streamed");
+    let bytes = streamed.declared_bytes.unwrap_or(0);
+    upload::check_size(bytes, &call.app.limits)?;
+    let params = call.params()?;
+    let name = params.get("name");
+    checks::optional(name, fields::file_name)?;
+    let key = headers::idempotency_key(&call.parts.headers)?;
+    let (context, _) = linearizable_intent(&call)?.into_context(&call)?;
+    let mut body = streamed.body.lock().await;
+    let pieces = BodyStream::new(&mut *body).map(|frame| match frame {
+        Ok(frame) => Ok(frame.into_data().unwrap_or_default()),
+        Err(error) => Err(io::Error::other(error)),
+    });
+    let received = upload::receive(&call.app, &context, bytes, key, pieces.boxed()).await?;
+
+    // Create the intent after the upload, because the request's time-out starts at the last byte of the body.
+    let mut intent = call.write_intent_of(&params)?;
+    intent.set_fingerprint_body(Bytes::copy_from_slice(&received.content.digest.0));
+    let (context, terms) = intent.into_context(&call)?;
+    let committed = upload::record(&call.app, &context, terms, received, name.map(str::to_owned)).await?;
+    let file = files::view(committed.result.clone());
+    let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("hex digits are ASCII");
+    Ok(reply::json(StatusCode::CREATED, &file)?
+        .with(header::ETAG, tag)
+        .with_location(&call.location_of(&file.id))
+        .with_commit(&committed))
+}
+
+async fn download(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (intent, id, frame) = (
+        call.read_intent(&params)?,
+        file_in_path(&call)?,
+        max_picture_size(&params)?,
+    );
+    let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is malformed"));
+    let link = params.get("link").map(parse).transpose()?;
+    let intent = if link.is_some() { intent.into_root() } else { intent };
+    let (context, consistency) = intent.into_context(&call)?;
+    let opened = download::open(&call.app, &context, consistency, id, link.as_ref(), frame).await?;
+    let (file, position) = (&opened.file, opened.position);
+    let mut served = Served {
+        tag: file.content.digest.to_string(),
+        bytes: file.content.bytes,
+        media_type: &file.media_type,
+        name: file.name.as_deref(),
+        link: link.as_ref(),
+    };
+    if let Some(smaller) = &opened.thumbnail {
+        // Derive the ETag from the scaled bytes, because another build may scale the picture differently.
+        served.tag = format!("{:032x}", xxh3_128(&smaller.bytes));
+        served.bytes = smaller.bytes.len() as u64;
+        (served.media_type, served.name) = (smaller.media_type, None);
+    }
+    let (mut response, range) = served.response(&call.parts)?;
+    match &opened.thumbnail {
+        _ if range.is_empty() => {}
+        Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
+        None => *response.body_mut() = Body::from_stream(opened.read(range).await?),
+    }
+    Ok(response.with_position(position))
+}
+
+async fn create_link(call: Call) -> Result<Response, Problem> {
+    let (intent, file) = (linearizable_intent(&call)?, file_in_path(&call)?);
+    let read = call
+        .read(
+            intent,
+            GetFile {
+                file,
+                on_behalf_of: None,
+            },
+        )
+        .await?;
+    let link = Link::new(&read.answer.link_key, read.answer.reader);
+    let shown = wire::FileLink {
+        url: format!("/v1/files/{file}?link={link}"),
+        expires_at: format_ms(link.expires_s * 1000),
+    };
+    Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
+}
+
+/// Returns the intent for a linearizable read inside a `POST` request, which takes no conditions.
+fn linearizable_intent(call: &Call) -> Result<ReadIntent, Problem> {
+    let mut intent = call.ephemeral_intent()?;
+    intent.options.level = Level::Linearizable;
+    Ok(intent)
+}
+
+fn file_in_path(call: &Call) -> Result<FileId, Problem> {
+    call.name("file")?.parse().map_err(Problem::refused)
+}
+
+/// Returns the maximum width and height of the scaled picture, or `None` if the request asks for no scaling.
+fn max_picture_size(params: &Params) -> Result<Option<Size>, Problem> {
+    let side = |name| match params.get(name) {
+        None => Ok(SIDE_MAX),
+        Some(text) => number(text)
+            .and_then(|side| u32::try_from(side).ok())
+            .filter(|side| (1..=SIDE_MAX).contains(side))
+            .ok_or_else(|| Problem::bad_request(format!("{name} must be a number from 1 to {SIDE_MAX}"))),
+    };
+    let frame = (side("width")?, side("height")?);
+    Ok(params.get("width").or(params.get("height")).map(|_| frame))
+}

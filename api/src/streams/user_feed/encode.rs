@@ -1,0 +1,120 @@
+//! Encodes the events of a user feed, once for all their recipients.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use quorate_client::wire;
+use quorate_service::sync::hub::{EncodedEvent, Encoding};
+use quorate_service::sync::presence::PresenceChange;
+use quorate_state_machine::receipts::MemberReceipts;
+use quorate_state_machine::{FeedEvent, FeedEventBody, Position, PrivateEvent, Unread};
+
+use crate::http::json::{self, Object};
+use crate::render::views;
+use crate::streams::sse;
+
+pub(crate) const ENCODING: Encoding = Encoding {
+    event: encode,
+    typing,
+    presence,
+};
+
+/// Returns a bookmark, which says that all of the user's events up to `position` were delivered.
+pub(crate) fn bookmark(position: Position) -> EncodedEvent {
+    let data = sse::json(&serde_json::json!({ "rev": position.revision.0 })).into();
+    EncodedEvent {
+        event: "bookmark",
+        position,
+        data,
+    }
+}
+
+/// Returns the event that says that the reader's position has expired. The reader must start again from the overview.
+pub(crate) fn expired(position: Position) -> EncodedEvent {
+    let data = sse::json(&serde_json::json!({ "rev": position.revision.0, "oldest": position.to_string() })).into();
+    EncodedEvent {
+        event: "expired",
+        position,
+        data,
+    }
+}
+
+fn typing(room: &str, user: &str, typing: bool) -> Bytes {
+    sse::json(&serde_json::json!({ "room": room, "user": user, "typing": typing })).into()
+}
+
+pub(super) fn presence(change: &PresenceChange) -> Bytes {
+    let (state, status) = change.view.clone();
+    let user = change.name.as_ref().to_owned();
+    sse::json(&wire::Presence { user, state, status }).into()
+}
+
+/// Formats the event as a WebSocket frame.
+pub(crate) fn event_frame(written: &EncodedEvent) -> String {
+    let EncodedEvent { event, position, data } = written;
+    let data = std::str::from_utf8(data).expect("JSON is UTF-8");
+    format!(r#"{{"type":"event","event":"{event}","position":"{position}","data":{data}}}"#)
+}
+
+pub(crate) fn encode(news: FeedEvent) -> Option<EncodedEvent> {
+    let FeedEvent { position, body, .. } = news;
+    let rev = position.revision.0;
+    let (event, data) = match body {
+        FeedEventBody::Room { room, change } => sse::encode_change(&room, position.revision, change)?,
+        FeedEventBody::Joined { user, summary } => {
+            let joined = Object::default()
+                .field("room", &summary.room.room)
+                .field("rev", &rev)
+                .field("user", &user)
+                .field("role", &json::role(summary.role))
+                .object("summary", views::summary(*summary));
+            ("member", joined.finish())
+        }
+        FeedEventBody::Receipt { room, reading } => {
+            let MemberReceipts { user, delivered, read } = reading;
+            let receipt = serde_json::json!({
+                "room": room, "rev": rev, "user": user, "delivered": delivered.0, "read": read.0
+            });
+            ("receipt", sse::json(&receipt))
+        }
+        FeedEventBody::Unread { room, unread } => {
+            let Unread {
+                read,
+                unread,
+                mentions,
+                last_seq,
+                muted,
+            } = unread;
+            let counted = serde_json::json!({
+                "room": room, "rev": rev, "read": read.0, "unread": unread, "mentions": mentions, "last_seq": last_seq.0,
+                "muted": muted
+            });
+            ("read", sse::json(&counted))
+        }
+        FeedEventBody::Own(PrivateEvent::Left { room }) => {
+            ("left", sse::json(&serde_json::json!({ "room": room, "rev": rev })))
+        }
+        FeedEventBody::Own(PrivateEvent::Data { key }) => {
+            ("data", sse::json(&serde_json::json!({ "key": key, "rev": rev })))
+        }
+        FeedEventBody::Own(PrivateEvent::Invitation { room, invited }) => {
+            let invitation = serde_json::json!({ "room": room, "rev": rev, "invited": invited });
+            ("invitation", sse::json(&invitation))
+        }
+        FeedEventBody::Own(PrivateEvent::Blocked { user, blocked }) => {
+            let block = serde_json::json!({ "user": user, "rev": rev, "blocked": blocked });
+            ("blocked", sse::json(&block))
+        }
+        FeedEventBody::Profile(user) => ("user", views::user(Arc::unwrap_or_clone(user)).finish()),
+        FeedEventBody::AllProfiles => ("user", sse::json(&serde_json::json!({ "all": true, "rev": rev }))),
+        FeedEventBody::Own(PrivateEvent::SessionEnded { session }) => {
+            let ended = serde_json::json!({ "session": session.0, "ended": true, "rev": rev });
+            ("session", sse::json(&ended))
+        }
+    };
+    Some(EncodedEvent {
+        event,
+        position,
+        data: data.into(),
+    })
+}

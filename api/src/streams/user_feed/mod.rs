@@ -1,0 +1,28 @@
+//! The user feed over HTTP. The service's `sync::hub` finds each user's events.
+//!
+//! `encode` writes events as JSON, `subscription` is the state of one reader, and `run` delivers a subscription as a
+//! stream or as a single response.
+
+pub(crate) mod encode;
+pub(crate) mod run;
+pub(crate) mod subscription;
+
+use quorate_service::error::Kind;
+use quorate_service::sync::hub::FeedError;
+
+use crate::http::problem::Problem;
+
+/// Converts the error to the response for a request to `path_and_query`.
+pub(crate) fn problem(trouble: FeedError, path_and_query: &str) -> Problem {
+    match trouble {
+        FeedError::Replica(error) => Problem::from_replica(error, true, path_and_query),
+        FeedError::Refused(rejection, state) => {
+            let problem = Problem::refused(rejection);
+            match problem.is_position_expired() {
+                true => problem.with_oldest(state.to_string()),
+                false => problem,
+            }
+        }
+        FeedError::Full => Problem::new(Kind::Overloaded, "too many rooms are followed on this node"),
+    }
+}
