@@ -15,9 +15,6 @@ pub mod cluster;
 mod follow;
 pub mod global;
 pub mod import;
-// The server's own file, so that both agree on which characters are invisible without a dependency on the server.
-#[path = "../../src/unseen.rs"]
-pub mod invisible;
 mod pagination;
 pub mod terminal;
 #[doc(hidden)]

@@ -20,13 +20,13 @@ pub mod dispatch;
 pub mod error;
 pub mod files;
 pub mod metrics;
-pub mod names;
 pub mod outgoing;
 pub mod push;
 pub mod replica;
 mod service;
 pub mod sync;
 
+pub use quorate_names as names;
 pub use service::Service;
 
 /// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that

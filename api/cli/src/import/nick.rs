@@ -2,7 +2,7 @@
 
 use unicode_normalization::UnicodeNormalization;
 
-use crate::invisible;
+use quorate_names::invisible;
 
 /// The longest name that the API allows.
 const NAME_BYTES_MAX: usize = 128;
