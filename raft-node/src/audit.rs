@@ -1,4 +1,4 @@
-//! Writes the audit log (see `quorate_state_machine::audit`) to a file or to standard output, one JSON object per line.
+//! Writes the audit log (see `quorate_state_machine::feeds::audit`) to a file or to standard output, one JSON object per line.
 //!
 //! The records are stored in the state, so a node reads them at its own pace. If the output blocks, because a disk is
 //! full or nothing reads it, the records stay in the state for as long as the journal is kept. No other work is
@@ -13,10 +13,11 @@ pub(crate) mod output;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_api::replica::{ReplicaError, WriteOptions};
-use quorate_state_machine::audit::{self, AuditPage};
-use quorate_state_machine::version::AUDIT;
-use quorate_state_machine::{Command, Fatal, KeepAudit, Position, SpaceId, Topic, journal};
+use quorate_service::replica::{ReplicaError, WriteOptions};
+use quorate_state_machine::engine::version::AUDIT;
+use quorate_state_machine::feeds::audit::{self, AuditPage};
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::{Command, Fatal, KeepAudit, Position, SpaceId, Topic};
 use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;

@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use quorate_api::Accounts;
-use quorate_api::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr, is_encrypted};
-use quorate_api::tls::KeyFiles;
+use quorate_api::server::tls::KeyFiles;
+use quorate_service::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr, is_encrypted};
 
+use quorate_state_machine::engine::version::ENCRYPTED_URLS;
 use quorate_state_machine::limits::{SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
-use quorate_state_machine::version::ENCRYPTED_URLS;
 use quorate_state_machine::{VERSION_MAX, VERSION_MIN};
 
 use crate::audit::output::Target;

@@ -1,7 +1,7 @@
 //! The replicated node: the only crate that knows openraft.
 //!
 //! It combines openraft, `quorate-storage` and the rules of `quorate-state-machine` into the
-//! [`Replica`](quorate_api::replica::Replica) that the HTTP API calls. It contains neither HTTP routes nor the rules of
+//! [`Replica`](quorate_service::replica::Replica) that the HTTP API calls. It contains neither HTTP routes nor the rules of
 //! the chat.
 //!
 //! Start reading at [`lifecycle::serve`] (start and shutdown), then [`node`] (the path of a write and of a read),

@@ -13,16 +13,18 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
-use quorate_api::file_store::SharedFileStore;
-use quorate_api::replica::{
+use quorate_search::Search;
+use quorate_service::files::store::SharedFileStore;
+use quorate_service::replica::{
     AdminError, Backup, ClusterStatus, Level, MembershipChange, NewNode, NodeStatus, ReadOptions, Replica,
     ReplicaError, Verification, WriteOptions, WriteResult,
 };
-use quorate_search::Search;
+use quorate_state_machine::bus::hooks;
+use quorate_state_machine::chat::push;
+use quorate_state_machine::engine::version;
+use quorate_state_machine::feeds::audit;
 use quorate_state_machine::planted::{Bug, is_planted};
-use quorate_state_machine::{
-    AnyQuery, Command, Envelope, Outcome, Position, RunId, SpaceId, Topic, WaiterNode, audit, hooks, push, version,
-};
+use quorate_state_machine::{AnyQuery, Command, Envelope, Outcome, Position, RunId, SpaceId, Topic, WaiterNode};
 use quorate_storage::block_in_place_if;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;

@@ -1,4 +1,4 @@
-//! Adds this node's information to the audit (see `quorate_state_machine::audit`): the origin of each change, and
+//! Adds this node's information to the audit (see `quorate_state_machine::feeds::audit`): the origin of each change, and
 //! events that do not change the state. These are refusals, admins reading rooms they are not in, backups, and
 //! membership changes.
 
@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
-use quorate_state_machine::audit::{
+use quorate_state_machine::feeds::audit::{
     Actor, AuditAction, AuditDetail, AuditResult, INTERNAL_REQUEST_ID, Note, NoteActor, Origin, of_command,
 };
 use quorate_state_machine::limits::AUDIT_NOTES_MAX;

@@ -1,6 +1,6 @@
 //! Sends writes and reads to the replica, within the limits on large reads, and notes them in the audit.
 
-use quorate_state_machine::apply::Response as Done;
+use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{
     AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, Query, QueryResult,
     SpaceId, TypedCommand, TypedQuery,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate_service::error::Kind;
 use quorate_service::replica::{WriteOptions, deadline_with_slack};
-use quorate_state_machine::consumers::{PENDING_MAX, SettleDeliveries};
+use quorate_state_machine::bus::consumers::{PENDING_MAX, SettleDeliveries};
 use quorate_state_machine::{Conditions, Envelope, Position};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout_at};

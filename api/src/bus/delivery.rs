@@ -9,9 +9,9 @@ use quorate_service::outgoing::{Reserved, SendError};
 use quorate_service::push::query_at_least;
 use quorate_service::replica::Level;
 use quorate_state_machine::Position;
-use quorate_state_machine::changes::{ChangeView, RenderChanges};
-use quorate_state_machine::consumers::{Delivery, DeliveryId, Nack};
-use quorate_state_machine::hooks::RunningHook;
+use quorate_state_machine::bus::consumers::{Delivery, DeliveryId, Nack};
+use quorate_state_machine::bus::hooks::RunningHook;
+use quorate_state_machine::feeds::changes::{ChangeView, RenderChanges};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 use super::backoff::{self, Breaker, Pass};

@@ -10,11 +10,11 @@ use quorate_service::metrics::GaugeGuard;
 use quorate_service::push::{PushError, propose, propose_if, query_at_least};
 use quorate_service::replica::{Level, ReplicaError};
 use quorate_state_machine::Conditions;
-use quorate_state_machine::changes::GetFollowerTopics;
-use quorate_state_machine::consumers::{
+use quorate_state_machine::bus::consumers::{
     DELIVERIES_MAX, Delivery, Peek, Peeked, Queue, Runner, SettleDeliveries, TakeDeliveries, Taken,
 };
-use quorate_state_machine::hooks::{PauseHook, RunningHook};
+use quorate_state_machine::bus::hooks::{PauseHook, RunningHook};
+use quorate_state_machine::feeds::changes::GetFollowerTopics;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;

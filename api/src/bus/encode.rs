@@ -1,7 +1,7 @@
 //! Encodes changes as JSON for the change feed, deliveries, dead letters and hooks. The output has the format of
 //! `wire::BusChange`, but the data is encoded only once, in the same way as for streams.
 
-use quorate_state_machine::changes::{ChangeView, Content};
+use quorate_state_machine::feeds::changes::{ChangeView, Content};
 use quorate_state_machine::{Revision, RoomChangeBody};
 use serde_json::json;
 

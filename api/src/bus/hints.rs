@@ -6,7 +6,7 @@ use futures::future::select_all;
 use quorate_service::push::query_at_least;
 use quorate_service::replica::Level;
 use quorate_state_machine::Topic;
-use quorate_state_machine::changes::GetFollowerTopics;
+use quorate_state_machine::feeds::changes::GetFollowerTopics;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 

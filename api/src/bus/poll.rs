@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
-use quorate_state_machine::changes::{ChangeKind, ChangeSelector, GetFollowerTopics};
-use quorate_state_machine::consumers::Queue;
+use quorate_state_machine::bus::consumers::Queue;
+use quorate_state_machine::feeds::changes::{ChangeKind, ChangeSelector, GetFollowerTopics};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_service::push::query_at_least;
 use quorate_service::replica::{Level, RaftState};
-use quorate_state_machine::hooks::{ListRunningHooks, RunningHook};
+use quorate_state_machine::bus::hooks::{ListRunningHooks, RunningHook};
 use quorate_state_machine::{Revision, Topic};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;

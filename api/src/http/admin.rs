@@ -6,7 +6,7 @@ use std::time::Instant;
 use quorate_service::audit::AuditEvent;
 use quorate_service::error::Error;
 use quorate_service::replica::{AdminError, Level, ReadOptions, ReplicaError, deadline_with_slack};
-use quorate_state_machine::audit::AuditAction;
+use quorate_state_machine::feeds::audit::AuditAction;
 use quorate_state_machine::{Caller, Code, Rejection, UserRole, WhoAmI};
 
 use crate::http::params::Params;

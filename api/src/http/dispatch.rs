@@ -8,7 +8,7 @@ use quorate_service::context::Request;
 use quorate_service::dispatch::{Committed, Read};
 use quorate_service::names::refusal;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, deadline_with_slack};
-use quorate_state_machine::apply::Response as Done;
+use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{Caller, Code, Command, TypedCommand, TypedQuery};
 
 use crate::http::problem::Problem;

@@ -68,7 +68,7 @@ pub(crate) fn of(request: &Request<'_>) -> u128 {
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::codec::Since;
+    use quorate_state_machine::engine::codec::Since;
     use quorate_state_machine::{FencingToken, IfLock, Revision};
 
     use super::*;

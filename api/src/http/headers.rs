@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use http::HeaderMap;
 use http::header::{self, HeaderName, HeaderValue};
 use quorate_service::config::REQUEST_TIMEOUT_MAX_MS;
-use quorate_state_machine::codec::Since;
+use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::limits::KEY_BYTES_MAX;
 use quorate_state_machine::{Conditions, FencingToken, IfLock, IfMatchAny, Position, Revision, fields};
 

@@ -18,7 +18,7 @@ use quorate_client::wire::{self, Join, UserRole, schema};
 use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::error::truncate_detail;
 use quorate_state_machine::Role;
-use quorate_state_machine::command::Patch;
+use quorate_state_machine::engine::command::Patch;
 use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeOwned, MapAccess, Visitor};

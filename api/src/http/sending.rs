@@ -2,9 +2,10 @@
 //! (`routes::chat::messages`) and WebSockets (`socket`) use this module.
 
 use quorate_client::wire;
-use quorate_state_machine::apply::{Sent, SentBatch};
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::{FileId, Mentions, NewMessage, SendMessages, Seq, fields, files};
+use quorate_state_machine::chat::files;
+use quorate_state_machine::engine::apply::{Sent, SentBatch};
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::{FileId, Mentions, NewMessage, SendMessages, Seq, fields};
 
 use crate::http::checks;
 use crate::http::json::bodies::{BatchPost, PostBatch};

@@ -11,7 +11,7 @@ use http::uri::PathAndQuery;
 use http::{Request, header};
 use quorate_service::dispatch::Committed;
 use quorate_state_machine::Command;
-use quorate_state_machine::apply::Response as Done;
+use quorate_state_machine::engine::apply::Response as Done;
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 

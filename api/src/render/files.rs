@@ -1,7 +1,7 @@
 //! Renders the metadata of files.
 
 use quorate_client::wire;
-use quorate_state_machine::files::{File, unpack};
+use quorate_state_machine::chat::files::{File, unpack};
 
 pub(crate) fn view(file: File) -> wire::File {
     let (width, height) = file.pixels.unzip();

@@ -267,7 +267,7 @@ pub(crate) fn to_wire(message: Message) -> wire::Message {
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::codec::Since;
+    use quorate_state_machine::engine::codec::Since;
     use quorate_state_machine::{Message, Revision, Seq, UserId};
 
     use super::*;

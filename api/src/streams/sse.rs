@@ -58,7 +58,7 @@ pub(crate) fn encode_change(room: &str, rev: Revision, body: RoomChangeBody) -> 
         RoomChangeBody::Redacted(message) => ("redact", json(&redacted(rev, *message))),
         RoomChangeBody::Room(room) => ("room", views::room(Room { rev, ..*room }).finish()),
         RoomChangeBody::Event(event) => {
-            let (name, facts) = event.body.told()?;
+            let (name, facts) = event.body.stream_fields()?;
             let rev = event.rev.0;
             (name, json(&EventData { room, rev, facts }))
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_api::{Accounts, ApiConfig, RootToken};
 use quorate_service::replica::ReplicaError;
-use quorate_state_machine::audit::{self, AuditAction, Record};
+use quorate_state_machine::feeds::audit::{self, AuditAction, Record};
 use quorate_state_machine::{Command, Epoch, KeepAudit, NoteAudit, Position, Revision, SpaceId};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;

@@ -14,11 +14,14 @@ use quorate_service::replica::{
     AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
     NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
-use quorate_state_machine::query::progress;
+use quorate_state_machine::bus::hooks;
+use quorate_state_machine::chat::push;
+use quorate_state_machine::engine::query::progress;
+use quorate_state_machine::feeds::{audit, journal};
 use quorate_state_machine::{
     AnyQuery, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Lock, Memory, MemoryView,
     NewEpoch, Outcome, Overlay, Position, Query, QueryResult, RaiseVersion, Revision, RunId, SpaceId, Tick, Topic,
-    TypedQuery, VERSION_MAX, WaiterNode, apply, audit, hooks, journal, push, query,
+    TypedQuery, VERSION_MAX, WaiterNode, apply, query,
 };
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;

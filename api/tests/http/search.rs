@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_api::ApiConfig;
-use quorate_state_machine::search::GetHits;
+use quorate_state_machine::chat::search::GetHits;
 use quorate_state_machine::{Caller, Query, RoomId, Seq, SpaceId, query};
 use serde_json::{Value, json};
 

@@ -6,7 +6,7 @@ use axum::body::Body;
 use http::StatusCode;
 use http_body_util::BodyExt;
 use quorate_api::{Accounts, ApiConfig, Limits, RootToken};
-use quorate_state_machine::command::Patch;
+use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::{Caller, Command, CreateSession, UpdateUser};
 use serde_json::{Value, json};
 use tower::ServiceExt;

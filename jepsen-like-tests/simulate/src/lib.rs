@@ -1,6 +1,6 @@
 //! Deterministic simulation of a cluster in one thread. The same seed reproduces a run byte for byte.
 //!
-//! Each node runs the production code: `raft_node::start` with its proposer, openraft, peers, reads and `apply`. Only
+//! Each node runs the production code: `raft_node::lifecycle::start` with its proposer, openraft, peers, reads and `apply`. Only
 //! the environment is simulated: the network and time (turmoil), the disk (the in-memory stores of `quorate_storage`,
 //! which lose unsynced writes in a crash) and wall clocks. This crate implements no part of Raft. It only defines
 //! invariants that can be checked from outside a node.

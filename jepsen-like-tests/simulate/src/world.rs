@@ -14,7 +14,7 @@ use quorate_storage::state::{MemoryState, StateStore};
 use quorate_torture::checker::{self, streams};
 use quorate_torture::history::{DRAIN, Entry, Event, History};
 use raft_node::peers::transport::USER_TIMEOUT;
-use raft_node::runtime::seed_this_thread;
+use raft_node::raft::runtime::seed_this_thread;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

@@ -665,7 +665,11 @@ impl Cluster {
             match self.leader_claims(ids).await {
                 Ok(claims) => match claims.iter().max() {
                     Some((_, true, id)) => return Ok(*id),
-                    _ => patience.wait_or_fail(format!("(term, leads, node): {claims:?}")).await?,
+                    _ => {
+                        patience
+                            .wait_or_fail(format!("(term, leads, node): {claims:?}"))
+                            .await?
+                    }
                 },
                 Err(why) => patience.wait_or_fail(why).await?,
             }

@@ -3,7 +3,7 @@
 
 use jiff::Timestamp;
 use quorate_api::code_name;
-use quorate_state_machine::audit::{Actor, AuditDetail, AuditResult, Field, Origin, Record};
+use quorate_state_machine::feeds::audit::{Actor, AuditDetail, AuditResult, Field, Origin, Record};
 use quorate_state_machine::{Position, UserId};
 
 use crate::clock::wall_ms;
@@ -151,7 +151,7 @@ pub(super) fn position_of(line: &[u8]) -> Option<Position> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::audit::AuditAction;
+    use quorate_state_machine::feeds::audit::AuditAction;
     use quorate_state_machine::{Code, Epoch, Revision, SpaceId, UserRole};
 
     use super::*;

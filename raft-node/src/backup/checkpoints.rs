@@ -9,8 +9,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_api::replica::{AdminError, Backup, BackupFile, Level, ReplicaError};
-use quorate_state_machine::{Position, SpaceId, query};
+use quorate_service::replica::{AdminError, Backup, BackupFile, Level, ReplicaError};
+use quorate_state_machine::engine::query;
+use quorate_state_machine::{Position, SpaceId};
 use quorate_storage::state::{StateStore, inspect_checkpoint};
 use quorate_storage::transfer::{PieceReader, SnapshotDir};
 use tokio::time::Instant;

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use quorate_api::address::NODE_ID_MAX;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
+use quorate_service::address::NODE_ID_MAX;
 use serde_json::json;
 
 use self::authority::{Authority, CA_DAYS, CERT_MODE, KEY_MODE, write};
@@ -185,7 +185,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::path::Path;
 
-    use quorate_api::tls::{CertificateInfo, certificate_info};
+    use quorate_api::server::tls::{CertificateInfo, certificate_info};
     use quorate_cli::terminal::output::Format;
     use quorate_client::tls::pem;
     use raft_node::peers::tls::{check_files, host_of};

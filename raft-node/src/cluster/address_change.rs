@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ChangeMembers;
-use quorate_api::address::is_encrypted;
 use quorate_client::{node_at, node_at_trusting};
+use quorate_service::address::is_encrypted;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_api::address::is_encrypted;
-use quorate_api::replica::{AdminError, ReplicaError};
-use quorate_state_machine::version::ENCRYPTED_URLS;
+use quorate_service::address::is_encrypted;
+use quorate_service::replica::{AdminError, ReplicaError};
+use quorate_state_machine::engine::version::ENCRYPTED_URLS;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 

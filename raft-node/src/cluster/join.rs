@@ -8,9 +8,9 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use futures::future::try_join_all;
 use openraft::async_runtime::WatchReceiver;
-use quorate_api::address::is_encrypted;
 use quorate_client::wire::NewNode;
 use quorate_client::{Client, Options};
+use quorate_service::address::is_encrypted;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 

@@ -18,7 +18,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant as _};
-use quorate_state_machine::version::REPLACES;
+use quorate_state_machine::engine::version::REPLACES;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout};
 

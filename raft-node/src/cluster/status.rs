@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
-use quorate_api::replica::{ClusterNode, ClusterStatus, RaftState};
+use quorate_service::replica::{ClusterNode, ClusterStatus, RaftState};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 

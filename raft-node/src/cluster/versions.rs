@@ -1,4 +1,4 @@
-//! The cluster versions that a build supports. `quorate_state_machine::version` lists what each version adds.
+//! The cluster versions that a build supports. `quorate_state_machine::engine::version` lists what each version adds.
 
 use std::fmt;
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use quorate_state_machine::View;
-use quorate_state_machine::contents::{Content, Digest};
+use quorate_state_machine::chat::contents::{Content, Digest};
 use quorate_storage::state::StateStore;
 
 use super::{Files, for_each_referenced};

@@ -6,7 +6,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures::TryStreamExt;
-use quorate_state_machine::contents::{Content, Digest};
+use quorate_state_machine::chat::contents::{Content, Digest};
 use quorate_storage::files::ContentWriter;
 use quorate_storage::state::StateStore;
 use tokio::sync::watch;

@@ -5,7 +5,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use quorate_state_machine::{Revision, SpaceId, contents};
+use quorate_state_machine::chat::contents;
+use quorate_state_machine::{Revision, SpaceId};
 use quorate_storage::files::{FileDir, blocks};
 use quorate_storage::state::StateStore;
 use tokio::time::sleep;
@@ -104,7 +105,7 @@ fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> boo
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::files::{File, FileId, LinkKey};
+    use quorate_state_machine::chat::files::{File, FileId, LinkKey};
     use quorate_state_machine::{AddFile, EntryMeta, Overlay, RaiseVersion, VERSION_MAX, apply};
     use quorate_storage::state::{Applied, MemoryState};
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, FuturesUnordered};
 use futures::{FutureExt, StreamExt};
-use quorate_state_machine::contents::Content;
+use quorate_state_machine::chat::contents::Content;
 use quorate_storage::files::BLOCK_BYTES;
 use quorate_storage::state::StateStore;
 

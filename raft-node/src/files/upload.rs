@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryStreamExt};
-use quorate_api::file_store::{Pieces, PutError};
-use quorate_api::replica::ReplicaError;
-use quorate_state_machine::contents::Content;
+use quorate_service::files::store::{Pieces, PutError};
+use quorate_service::replica::ReplicaError;
+use quorate_state_machine::chat::contents::Content;
 use quorate_storage::files::BLOCK_BYTES;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep, timeout};

@@ -1,10 +1,11 @@
-//! Keeps the journal bounded (see `quorate_state_machine::journal`). The leader proposes how far to trim it. All nodes
+//! Keeps the journal bounded (see `quorate_state_machine::feeds::journal`). The leader proposes how far to trim it. All nodes
 //! trim the same changes when they apply that command, regardless of their own settings.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_state_machine::{Command, SpaceId, TrimJournal, journal};
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::{Command, SpaceId, TrimJournal};
 use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_api::replica::{ReplicaError, WriteOptions};
-use quorate_state_machine::apply::{Response, Swept};
-use quorate_state_machine::version::LOCKS_SESSIONS_EDITS;
-use quorate_state_machine::{Command, DropWaiters, Fatal, RunId, SpaceId, locks};
+use quorate_service::replica::{ReplicaError, WriteOptions};
+use quorate_state_machine::bus::locks;
+use quorate_state_machine::engine::apply::{Response, Swept};
+use quorate_state_machine::engine::version::LOCKS_SESSIONS_EDITS;
+use quorate_state_machine::{Command, DropWaiters, Fatal, RunId, SpaceId};
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;

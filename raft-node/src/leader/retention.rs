@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use quorate_state_machine::apply::{Response, Swept};
-use quorate_state_machine::purges::{RedactionStep, next_task};
-use quorate_state_machine::{
-    AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom, files, retention,
-};
+use quorate_state_machine::chat::files;
+use quorate_state_machine::engine::apply::{Response, Swept};
+use quorate_state_machine::moderation::bulk_redactions::{RedactionStep, next_task};
+use quorate_state_machine::moderation::retention;
+use quorate_state_machine::{AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom};
 use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;

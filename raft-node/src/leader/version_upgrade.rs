@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Command, RaiseVersion};
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, pending, ready};
-use quorate_api::replica::{
+use quorate_service::replica::{
     AdminError, Backup, ClusterStatus, Level, MembershipChange, NewNode, NodeStatus, RaftState, ReadOptions, Replica,
     ReplicaError, Verification, WriteOptions, WriteResult,
 };

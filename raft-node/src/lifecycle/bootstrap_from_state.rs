@@ -13,7 +13,8 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures::future::join_all;
-use quorate_state_machine::{NewEpoch, SpaceId, query};
+use quorate_state_machine::engine::query;
+use quorate_state_machine::{NewEpoch, SpaceId};
 use quorate_storage::log::{LogId, LogStore, Vote};
 use quorate_storage::state::{Applied, StateStore};
 use tokio::sync::{oneshot, watch};

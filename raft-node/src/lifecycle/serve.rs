@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail};
 use openraft::async_runtime::WatchReceiver;
 use prometheus::Registry;
-use quorate_api::tls::{ServerTls, TlsMetrics};
+use quorate_api::server::tls::{ServerTls, TlsMetrics};
 use quorate_api::{ApiConfig, Limits, SharedReplica};
 use quorate_state_machine::{RunId, WaiterNode};
 use quorate_storage::files::FileDir;

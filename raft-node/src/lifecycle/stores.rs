@@ -1,7 +1,8 @@
 //! Opens a node's state and log together, because each must be consistent with the other.
 
-use quorate_state_machine::version::LOG_IN_SEGMENTS;
-use quorate_state_machine::{SpaceId, query};
+use quorate_state_machine::SpaceId;
+use quorate_state_machine::engine::query;
+use quorate_state_machine::engine::version::LOG_IN_SEGMENTS;
 use quorate_storage::log::{DiskLog, LogOptions, LogStore};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};

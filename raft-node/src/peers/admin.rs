@@ -1,7 +1,8 @@
 //! The peer protocol's messages for administrative requests to the leader, and its replies.
 
 use bincode::{Decode, Encode};
-use quorate_api::replica::{self, AdminError, ReplicaError};
+use quorate_service::replica;
+use quorate_service::replica::{AdminError, ReplicaError};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum AdminRequest {

@@ -3,7 +3,7 @@
 
 use bincode::{Decode, Encode};
 use quorate_state_machine::Revision;
-use quorate_state_machine::contents::Content;
+use quorate_state_machine::chat::contents::Content;
 
 #[derive(Debug, Clone, Copy, Encode, Decode)]
 pub enum FileRequest {

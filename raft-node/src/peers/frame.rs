@@ -12,8 +12,8 @@ use bytes::Bytes;
 use openraft::raft::{
     AppendEntriesResponse, StreamAppendError, StreamAppendResult, TransferLeaderRequest, VoteRequest, VoteResponse,
 };
-use quorate_api::replica::RaftState;
-use quorate_state_machine::codec::{self, Kind};
+use quorate_service::replica::RaftState;
+use quorate_state_machine::engine::codec::{self, Kind};
 use quorate_storage::log::{LogId, Vote};
 use quorate_storage::transfer::{Chunk, Manifest};
 

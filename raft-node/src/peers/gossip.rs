@@ -88,7 +88,9 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
             let (pool, messages) = (Arc::clone(&core.pool), messages.iter().cloned().map(Blob).collect());
             tokio::spawn(async move {
                 // A failed batch is not sent again.
-                let _ = pool.call(to, Purpose::News, Request::Whisper { news: messages }, TIMEOUT).await;
+                let _ = pool
+                    .call(to, Purpose::News, Request::Whisper { news: messages }, TIMEOUT)
+                    .await;
                 drop(place);
             });
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use bincode::{Decode, Encode};
 use futures::{SinkExt, StreamExt};
 use quorate_client::tls::explain;
-use quorate_state_machine::codec::Kind;
+use quorate_state_machine::engine::codec::Kind;
 use tokio::time::timeout;
 use tokio_util::codec::Framed;
 

@@ -15,7 +15,7 @@ use std::task::{Context, Poll};
 
 use anyhow::anyhow;
 use futures::future::BoxFuture;
-use quorate_api::tls::{
+use quorate_api::server::tls::{
     CertificateInfo, HANDSHAKE_RECORD_TYPE, Loaded, Reloading, TlsMetrics, certificate_info, certified_key, chain_info,
     close_gracefully,
 };

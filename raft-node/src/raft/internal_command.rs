@@ -1,6 +1,6 @@
 //! Commands that the node proposes itself, as the administrator, rather than for a client.
 
-pub(crate) use quorate_state_machine::audit::INTERNAL_REQUEST_ID;
+pub(crate) use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
 use quorate_state_machine::{Caller, Command, Conditions, Envelope, SpaceId};
 
 /// The request id of a cluster version upgrade.

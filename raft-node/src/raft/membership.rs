@@ -6,7 +6,7 @@ use std::io;
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use quorate_state_machine::codec::{self, Kind};
+use quorate_state_machine::engine::codec::{self, Kind};
 use quorate_storage::log;
 
 use crate::raft::types::{

@@ -11,7 +11,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
-use quorate_state_machine::command::is_delayable;
+use quorate_state_machine::engine::command::is_delayable;
 use quorate_state_machine::{EntryMeta, Outcome, PackedEntry};
 use quorate_storage::FatalHook;
 use quorate_storage::state::StateStore;

@@ -8,11 +8,12 @@ use std::time::Instant;
 
 use futures::{Stream, StreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
-use quorate_state_machine::apply::{Response, VersionRaised};
+use quorate_state_machine::engine::apply::{Response, VersionRaised};
+use quorate_state_machine::engine::query;
+use quorate_state_machine::feeds::journal;
 use quorate_state_machine::planted::{Bug, dedup_rows, is_planted};
 use quorate_state_machine::{
-    Envelope, Epoch, Fatal, Outcome, Overlay, PackedEntry, Revision, RowCache, SpaceId, Topic, View, apply, journal,
-    query,
+    Envelope, Epoch, Fatal, Outcome, Overlay, PackedEntry, Revision, RowCache, SpaceId, Topic, View, apply,
 };
 use quorate_storage::state::{Applied, StateStore};
 use quorate_storage::{FatalHook, block_in_place_if, log};

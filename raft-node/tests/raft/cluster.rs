@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use prometheus::Registry;
-use quorate_api::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions, WriteResult};
+use quorate_service::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions, WriteResult};
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateRoom, Envelope, GetRoom, NewMessage, RoomKind, RunId, SendMessages, SpaceId,
     TypedQuery, VERSION_MAX, VERSION_MIN,

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use openraft::async_runtime::WatchReceiver;
-use quorate_api::replica::ReplicaError;
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Command, DeleteUser, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, send, until};

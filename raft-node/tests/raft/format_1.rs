@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use quorate_state_machine::View;
-use quorate_state_machine::codec::Kind;
+use quorate_state_machine::engine::codec::Kind;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
 use quorate_storage::transfer::SnapshotWriter;
 use raft_node::peers::frame::{Frame, Reply, Request, decode, decode_frame};

@@ -1,6 +1,7 @@
 //! Tests that the leader keeps the journal bounded, and that all nodes trim the same changes.
 
-use quorate_state_machine::{Revision, SpaceId, VERSION_MAX, journal};
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::{Revision, SpaceId, VERSION_MAX};
 use quorate_storage::state::StateStore;
 
 use crate::cluster::{Cluster, Node, create_room, until};

@@ -3,8 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::replica::{Level, Replica, WriteResult};
-use quorate_state_machine::apply::{Deleted, LockHeld, LockWaiting, Response};
+use quorate_service::replica::{Level, Replica, WriteResult};
+use quorate_state_machine::engine::apply::{Deleted, LockHeld, LockWaiting, Response};
 use quorate_state_machine::{
     AcquireLock, Command, FencingToken, GetLock, GetWait, Lock, LockId, LockWait, ReleaseLock, Revision, Topic,
     WaiterId,

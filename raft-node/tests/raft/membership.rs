@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
-use quorate_api::replica::{AdminError, ChangeStep, MembershipChange, NewNode, Replica};
+use quorate_service::replica::{AdminError, ChangeStep, MembershipChange, NewNode, Replica};
 use quorate_state_machine::VERSION_MAX;
 use raft_node::config::InitialMember;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use openraft::storage::RaftStateMachine;
 use prometheus::Registry;
-use quorate_api::replica::{AdminError, ChangeStep, Replica};
+use quorate_service::replica::{AdminError, ChangeStep, Replica};
 use quorate_state_machine::{Command, RaiseVersion, VERSION_MAX};
 use quorate_storage::log::LogId;
 use quorate_storage::state::{MemoryState, StateStore};

@@ -1,9 +1,9 @@
 //! Tests Raft's guarantees to writers and readers on every node.
 
 use futures::future::join_all;
-use quorate_api::replica::{Level, Replica, ReplicaError, WriteOptions};
-use quorate_state_machine::apply::{Response, Sent};
-use quorate_state_machine::audit::{AuditAction, AuditResult, Note, Origin};
+use quorate_service::replica::{Level, Replica, ReplicaError, WriteOptions};
+use quorate_state_machine::engine::apply::{Response, Sent};
+use quorate_state_machine::feeds::audit::{AuditAction, AuditResult, Note, Origin};
 use quorate_state_machine::{Caller, Code, GetRoom, NoteAudit, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, envelope, send};
@@ -139,7 +139,7 @@ async fn a_leader_without_a_majority_acknowledges_nothing() {
     );
 
     let room = || GetRoom { room: "r".into() };
-    let options = |level| quorate_api::replica::ReadOptions {
+    let options = |level| quorate_service::replica::ReadOptions {
         deadline: std::time::Instant::now() + std::time::Duration::from_millis(1500),
         level,
         min_position: None,

@@ -4,10 +4,11 @@
 //! Cost is measured as the number of keys that RocksDB compares on the test's thread.
 
 use quorate_state_machine::feeds::journal;
+use quorate_state_machine::moderation::bulk_redactions;
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EntryMeta, Envelope, ListThreads, Memory,
     Mentions, NewMessage, Overlay, Query, RaiseVersion, RoomKind, SendMessages, Seq, SpaceId, TypedQuery, VERSION_MAX,
-    apply, purges, query,
+    apply, query,
 };
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -203,7 +204,9 @@ fn a_room_costs_the_same_however_many_were_deleted() {
         store.create_room(&room);
         store.send("ida", &room, None);
         store.apply(Caller::Root, DeleteRoom { room });
-        let task = store.state.read(|view| purges::next_task(view, SpaceId::MAIN, 10));
+        let task = store
+            .state
+            .read(|view| bulk_redactions::next_task(view, SpaceId::MAIN, 10));
         assert_eq!(task.unwrap(), None);
     });
     // Empty and small ranges have not filled the memtable with range tombstones.

@@ -6,8 +6,11 @@
 //! ```
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use quorate_state_machine::feeds::{journal};
-use quorate_state_machine::{Caller, Command, Conditions, CreateRoom, CreateUser, EntryMeta, Envelope, Idempotency, Memory, MemoryView, NewMessage, Outcome, Overlay, PackedEntry, RoomKind, RowCache, SendMessages, SpaceId, apply};
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::{
+    Caller, Command, Conditions, CreateRoom, CreateUser, EntryMeta, Envelope, Idempotency, Memory, MemoryView,
+    NewMessage, Outcome, Overlay, PackedEntry, RoomKind, RowCache, SendMessages, SpaceId, apply,
+};
 
 /// These sizes match those of `quorate bench send`.
 const ROOMS: usize = 10;

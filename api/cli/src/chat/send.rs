@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use quorate_client::Client;
 use quorate_client::wire::{Mentions, Post, Sent};
-use quorate_state_machine::contents::Digest;
-use quorate_state_machine::files::MESSAGE_FILES_MAX;
+use quorate_state_machine::chat::contents::Digest;
+use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncBufReadExt, BufReader};
 

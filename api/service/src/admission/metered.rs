@@ -5,7 +5,7 @@
 
 use std::cell::{Cell, RefCell};
 
-use quorate_state_machine::view::Visitor;
+use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::{
     AnyQuery, Caller, Fatal, Query, QueryResult, SpaceId, TypedQuery, UserRole, View, WhoAmI, query,
 };

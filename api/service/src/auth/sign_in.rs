@@ -4,8 +4,8 @@
 //! The client has no session yet, so each function takes a context that is anonymous and acts as root. The protocol
 //! validates the arguments first.
 
-use quorate_state_machine::apply::SessionCreated;
-use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::engine::apply::SessionCreated;
+use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::{
     CheckPasswordToken, CreateSession, GetPasswordHash, ProlongSession, SetPassword, SignInAs, TokenHash, TypedCommand,
 };

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use futures::StreamExt;
-use quorate_state_machine::files::{File, ReadableFile};
+use quorate_state_machine::chat::files::{File, ReadableFile};
 use quorate_state_machine::{Code, FileId, GetFile, Position, UserId};
 
 use super::link::Link;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use quorate_state_machine::Code;
-use quorate_state_machine::contents::{Content, Digest};
+use quorate_state_machine::chat::contents::{Content, Digest};
 use sha2::{Digest as _, Sha256};
 use tokio::time::Instant;
 

@@ -7,7 +7,7 @@ use aws_lc_rs::{constant_time, hmac};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_state_machine::UserId;
-use quorate_state_machine::files::LinkKey;
+use quorate_state_machine::chat::files::LinkKey;
 
 const TTL_S: u64 = 15 * 60;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
-use quorate_state_machine::contents::Content;
+use quorate_state_machine::chat::contents::Content;
 
 use crate::replica::ReplicaError;
 

@@ -15,7 +15,7 @@ use image::metadata::Orientation;
 use image::{DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader, ImageResult};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
-use quorate_state_machine::files::File;
+use quorate_state_machine::chat::files::File;
 use quorate_state_machine::{Code, FileId};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;

@@ -2,8 +2,8 @@
 //!
 //! These are two steps, because the time-out of the write starts at the last byte of the file.
 
-use quorate_state_machine::contents::Content;
-use quorate_state_machine::files::{File, LinkKey};
+use quorate_state_machine::chat::contents::Content;
+use quorate_state_machine::chat::files::{File, LinkKey};
 use quorate_state_machine::{AddFile, CheckUpload, FileId, UserId};
 
 use super::download::store;

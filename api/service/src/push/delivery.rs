@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
 use quorate_client::wire;
-use quorate_state_machine::push::{ForgetDevice, GetNotices, Notification, Reason, Target};
+use quorate_state_machine::chat::push::{ForgetDevice, GetNotices, Notification, Reason, Target};
 use reqwest::Url;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout_at};

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use quorate_state_machine::push::Due;
+use quorate_state_machine::chat::push::Due;
 use quorate_state_machine::{Revision, UserId};
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;

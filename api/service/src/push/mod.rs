@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
-use quorate_state_machine::apply::Response;
-use quorate_state_machine::audit::INTERNAL_REQUEST_ID;
+use quorate_state_machine::engine::apply::Response;
+use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
 use quorate_state_machine::{Caller, Command, Conditions, Envelope, Position, Rejection, SpaceId, TypedQuery};
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;

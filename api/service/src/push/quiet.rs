@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use quorate_state_machine::push::QuietHours;
+use quorate_state_machine::chat::push::QuietHours;
 
 use crate::error::{Error, truncate_detail};
 

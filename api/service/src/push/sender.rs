@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use quorate_state_machine::Revision;
-use quorate_state_machine::push::{ClaimDue, Due, DueRange, FindDue, GetNotices, Notification, PushCursor};
+use quorate_state_machine::chat::push::{ClaimDue, Due, DueRange, FindDue, GetNotices, Notification, PushCursor};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 

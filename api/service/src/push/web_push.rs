@@ -10,7 +10,7 @@ use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use quick_cache::sync::Cache;
-use quorate_state_machine::push::{GetPushKey, KeepPushKey, PushKey, WebPushKeys};
+use quorate_state_machine::chat::push::{GetPushKey, KeepPushKey, PushKey, WebPushKeys};
 use serde_json::json;
 use web_push_native::p256::PublicKey;
 

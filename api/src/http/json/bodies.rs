@@ -4,14 +4,14 @@
 //! types build trees and unbounded lists. These types do not.
 
 use quorate_client::wire;
-use quorate_state_machine::consumers::DELIVERIES_MAX;
-use quorate_state_machine::files::MESSAGE_FILES_MAX;
+use quorate_state_machine::accounts::user_data::VALUE_BYTES_MAX;
+use quorate_state_machine::bus::consumers::DELIVERIES_MAX;
+use quorate_state_machine::bus::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
+use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, LOCK_DATA_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, NEW_ROOM_MEMBERS_MAX,
     RECEIPT_ROOMS_MAX,
 };
-use quorate_state_machine::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
-use quorate_state_machine::user_data::VALUE_BYTES_MAX;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 

@@ -1,7 +1,7 @@
 //! Tests that a page always has the bytes that its own state would produce, regardless of what is cached.
 
 use prometheus::Registry;
-use quorate_state_machine::codec::Since;
+use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
     Caller, Code, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EditMessage, EntryMeta, Envelope, GetPage,
     Memory, MemoryView, Message, NewMessage, Overlay, Page, PageBounds, PageSink, PutMember, Query, RaiseVersion,

@@ -6,7 +6,7 @@ use quorate_client::wire;
 use quorate_service::auth::issuers::JWT_BYTES_MAX;
 use quorate_service::auth::sign_in;
 use quorate_service::error::Kind;
-use quorate_state_machine::apply::SessionCreated;
+use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::{Caller, Code, Identity, LinkIdentity, ListIdentities, UnlinkIdentity, fields};
 use serde_json::json;
 

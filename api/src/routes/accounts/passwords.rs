@@ -5,7 +5,7 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_service::auth::{sign_in, token};
-use quorate_state_machine::apply::SessionCreated;
+use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::{AllowPassword, Code, OpenSession, fields};
 use unicode_normalization::UnicodeNormalization;
 

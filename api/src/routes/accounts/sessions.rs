@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_service::auth::sign_in;
-use quorate_state_machine::apply::SessionCreated;
+use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use quorate_state_machine::{Code, EndOneSession, EndSession, ListSessions, Me, Revision, Session, WhoAmI, fields};
 use serde_json::json;

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::user_data::{Data, DataKey, check_value};
+use quorate_state_machine::accounts::user_data::{Data, DataKey, check_value};
 use quorate_state_machine::{Code, GetData, ListData, PutData};
 
 use crate::http::json::{Object, bodies};

@@ -8,10 +8,10 @@ use bytes::Bytes;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::context::Request;
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::command::Patch;
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::engine::query::TypedQuery;
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
-use quorate_state_machine::query::TypedQuery;
 use quorate_state_machine::{
     Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, UserId, UserRole, fields,
 };

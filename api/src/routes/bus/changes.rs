@@ -7,8 +7,8 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::Code;
-use quorate_state_machine::changes::{ChangeKind, ChangeSelector, ChangesPage, ListChanges, Start};
-use quorate_state_machine::consumers::DELIVERIES_MAX;
+use quorate_state_machine::bus::consumers::DELIVERIES_MAX;
+use quorate_state_machine::feeds::changes::{ChangeKind, ChangeSelector, ChangesPage, ListChanges, Start};
 use serde_json::json;
 
 use crate::bus::poll::{self, Poll};

@@ -5,11 +5,11 @@ mod deliveries;
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::changes::{ChangeView, Item, RenderChanges};
-use quorate_state_machine::consumers::{
+use quorate_state_machine::bus::consumers::{
     ATTEMPTS, ATTEMPTS_DEFAULT, DELIVERIES_MAX, DeleteQueue, DeliveryRecord, DeliveryState, GetQueue, ListDeliveries,
     ListQueues, Lost, PutGroup, Queue, QueueInfo, QueueKind, Requeue, Requeued, VISIBILITY_MS, VISIBILITY_MS_DEFAULT,
 };
+use quorate_state_machine::feeds::changes::{ChangeView, Item, RenderChanges};
 use quorate_state_machine::{Code, ListPage, Position};
 
 use super::changes;

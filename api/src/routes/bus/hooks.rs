@@ -4,12 +4,12 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire::{self, HookDeliveryState};
 use quorate_state_machine::Code;
-use quorate_state_machine::consumers::{
+use quorate_state_machine::bus::consumers::{
     DeleteQueue, DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, Queue, QueueInfo, QueueKind,
     Requeue,
 };
-use quorate_state_machine::hooks::{Endpoint, Hook, PutHook};
-use quorate_state_machine::push::URL_BYTES_MAX;
+use quorate_state_machine::bus::hooks::{Endpoint, Hook, PutHook};
+use quorate_state_machine::chat::push::URL_BYTES_MAX;
 use serde_json::json;
 
 use super::changes;

@@ -9,7 +9,7 @@ use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::token;
 use quorate_service::error::Kind;
 use quorate_service::replica::WriteOptions;
-use quorate_state_machine::incoming::{
+use quorate_state_machine::bus::incoming::{
     AddIncoming, DeleteIncoming, FindIncoming, Incoming, IncomingTarget, ListIncoming,
 };
 use quorate_state_machine::{Code, Conditions, Envelope, Idempotency, RoomId, SpaceId};

@@ -9,7 +9,7 @@ use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_service::dispatch::Committed;
 use quorate_service::error::Kind;
 use quorate_service::replica::{Level, ReadOptions, deadline_with_slack};
-use quorate_state_machine::apply::{Acquired, LockHeld, LockWaiting, Renewed};
+use quorate_state_machine::engine::apply::{Acquired, LockHeld, LockWaiting, Renewed};
 use quorate_state_machine::{
     AcquireLock, BreakLock, Caller, Code, FencingToken, GetFullLock, ListFullLocks, ListPage, Position, Rejection,
     ReleaseLock, RenewLock, ShareLock, Topic, WaiterId, fields,

@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_client::wire::schema::{Name, RecordKey};
-use quorate_state_machine::records::{self, KEY_BYTES_MAX};
+use quorate_state_machine::bus::records::{self, KEY_BYTES_MAX};
 use quorate_state_machine::{Code, DeleteRecord, GetRecord, ListPage, ListRecords, PutRecord, Record, TypedQuery};
 use serde_json::json;
 

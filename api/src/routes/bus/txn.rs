@@ -8,7 +8,7 @@ use http::StatusCode;
 use http_body_util::BodyExt;
 use quorate_client::wire;
 use quorate_service::dispatch::Committed;
-use quorate_state_machine::txn::{CONDITIONS_MAX, Condition, OPERATIONS_MAX, Subject, operation_name};
+use quorate_state_machine::bus::txn::{CONDITIONS_MAX, Condition, OPERATIONS_MAX, Subject, operation_name};
 use quorate_state_machine::{Code, Command, Revision, Transact, Transacted};
 
 use crate::http::json::bodies::{Operations, Txn};

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::codec::Since;
+use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{Code, EditMessage, ListPage, ListRevisions, MessageRevision, RedactMessage, Revision};
 
 use crate::http::cursor::{self, List};

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::apply::Joined;
+use quorate_state_machine::engine::apply::Joined;
 use quorate_state_machine::{Code, ListMembers, ListPage, Member, PutMember, RemoveMember, Role};
 
 use crate::http::cursor::{self, List};

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::apply::SendResponse;
+use quorate_state_machine::engine::apply::SendResponse;
 use quorate_state_machine::{Code, GetMessage, GetPage, Page, Seq};
 use serde_json::json;
 

@@ -3,10 +3,10 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::bans::Ban;
-use quorate_state_machine::invitations::Invited;
-use quorate_state_machine::purges::{Redactions, Sender};
-use quorate_state_machine::reports::Report;
+use quorate_state_machine::chat::invitations::Invited;
+use quorate_state_machine::moderation::bans::Ban;
+use quorate_state_machine::moderation::bulk_redactions::{Redactions, Sender};
+use quorate_state_machine::moderation::reports::Report;
 use quorate_state_machine::{
     BanUser, CloseReport, Code, Invitation, Invite, ListBans, ListInvitations, ListInvited, ListPage, ListRedactions,
     ListReports, NewBan, RedactAllOf, ReportMessage, Revision, Seq, UserId, fields,

@@ -5,7 +5,7 @@ use http::StatusCode;
 use quorate_client::wire::{self, DeviceKind, NotificationLevel};
 use quorate_service::push::{PushError, quiet, web_push};
 use quorate_service::replica::ReplicaError;
-use quorate_state_machine::push::{
+use quorate_state_machine::chat::push::{
     Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, QuietHours, Target,
     URL_BYTES_MAX,
 };

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::apply::DirectRoom;
+use quorate_state_machine::engine::apply::DirectRoom;
 use quorate_state_machine::{BlockUser, Code, ListBlocked, MuteRoom, OpenDirect};
 
 use crate::http::operation::Operation;

@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::sync::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
-use quorate_state_machine::members::{CheckTyping, Typist};
+use quorate_state_machine::chat::members::{CheckTyping, Typist};
 use quorate_state_machine::{Code, FindUsers, User, UserId, WhoAmI, fields};
 use serde_json::json;
 

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::reactions::{check_key, on_page};
+use quorate_state_machine::chat::reactions::{check_key, on_page};
 use quorate_state_machine::{Code, Fatal, ListReactions, React, Reaction, Reactor, Seq, StoredPage, UserId};
 
 use crate::http::cursor::{self, List};

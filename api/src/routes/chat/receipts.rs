@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::receipts::{MemberReceipts, MessageStatus, UnreadTotals, check};
+use quorate_state_machine::chat::receipts::{MemberReceipts, MessageStatus, UnreadTotals, check};
 use quorate_state_machine::{Code, GetStatus, GetUnread, ListPage, ListReceipts, PutReceipts, Receipt, Seq};
 
 use crate::http::cursor::{self, List};

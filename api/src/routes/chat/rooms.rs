@@ -3,11 +3,11 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::codec::Since;
-use quorate_state_machine::command::Patch;
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::moderation::retention;
 use quorate_state_machine::{
     Code, CreateRoom, DeleteRoom, FindRooms, GetRoom, Join, ListPage, ListRooms, RoomKind, UpdateRoom, fields,
-    retention,
 };
 use serde_json::json;
 

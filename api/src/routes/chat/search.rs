@@ -7,7 +7,7 @@ use quorate_client::wire;
 use quorate_search::{ExcerptPart, Order, Rank, Request, SearchQuery, Suggestions};
 use quorate_service::error::Kind;
 use quorate_service::replica::Level;
-use quorate_state_machine::search::{GetHits, GetScope, Hit, Hits};
+use quorate_state_machine::chat::search::{GetHits, GetScope, Hit, Hits};
 use quorate_state_machine::{Code, RoomId, Seq};
 use serde_json::{Value, json};
 

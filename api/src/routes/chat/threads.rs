@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::threads::{ThreadPage, on_page};
+use quorate_state_machine::chat::threads::{ThreadPage, on_page};
 use quorate_state_machine::{Code, Fatal, GetThread, ListPage, ListThreads, ReadThread, Seq, StoredPage, Thread};
 
 use crate::http::cursor::{self, List};

@@ -6,7 +6,7 @@ use http::StatusCode;
 use http::header::{self, HeaderValue};
 use quorate_client::wire;
 use quorate_service::replica::{Backup, Level};
-use quorate_state_machine::audit::AuditAction;
+use quorate_state_machine::feeds::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
 use crate::http::header_names::{X_LEVEL, X_SHA256};

@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::replica::NewNode;
-use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;

@@ -9,7 +9,7 @@ use quorate_service::replica::{
     ChangeKind, ChangeStep, ClusterNode, ClusterStatus, MembershipChange, NodeHash, RaftState, Replica, Verification,
 };
 use quorate_state_machine::Code;
-use quorate_state_machine::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

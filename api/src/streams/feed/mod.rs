@@ -33,7 +33,7 @@ use quorate_service::admission::offload::run_blocking;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::revocation::session_ended;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
-use quorate_state_machine::audit::Origin;
+use quorate_state_machine::feeds::audit::Origin;
 use quorate_state_machine::{Caller, Code, GetChanges, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
 use tokio::time::Instant;
 

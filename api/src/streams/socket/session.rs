@@ -12,7 +12,7 @@ use quorate_service::admission::concurrency::{Class, Permit};
 use quorate_service::admission::offload::block_in_place_if;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::replica::WriteOptions;
-use quorate_state_machine::apply::SendResponse;
+use quorate_state_machine::engine::apply::SendResponse;
 use quorate_state_machine::{Caller, Envelope, Position, SendMessages, SpaceId};
 use tokio::sync::SemaphorePermit;
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use quorate_client::wire;
 use quorate_service::sync::hub::{EncodedEvent, Encoding};
 use quorate_service::sync::presence::PresenceChange;
-use quorate_state_machine::receipts::MemberReceipts;
+use quorate_state_machine::chat::receipts::MemberReceipts;
 use quorate_state_machine::{FeedEvent, FeedEventBody, Position, PrivateEvent, Unread};
 
 use crate::http::json::{self, Object};

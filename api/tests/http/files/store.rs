@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use quorate_service::files::store::{FileStore, Pieces, PutError};
 use quorate_service::replica::ReplicaError;
-use quorate_state_machine::contents::{Content, Digest};
+use quorate_state_machine::chat::contents::{Content, Digest};
 use sha2::{Digest as _, Sha256};
 
 #[derive(Default)]

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use quorate_api::Replica;
 use quorate_search::{Order, Request, SearchQuery};
-use quorate_state_machine::search::Scope;
+use quorate_state_machine::chat::search::Scope;
 use quorate_state_machine::{NewEpoch, Revision, RoomId, TrimJournal, TrimRoom, UserId};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};

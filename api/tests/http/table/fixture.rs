@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_api::{Accounts, ApiConfig};
-use quorate_state_machine::consumers::{Queue, Runner, TakeDeliveries};
+use quorate_state_machine::bus::consumers::{Queue, Runner, TakeDeliveries};
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;

@@ -2,8 +2,8 @@
 //! nothing else. Earlier refusals are not stored.
 
 use quorate_api::ApiConfig;
-use quorate_state_machine::keys::{Key, at};
-use quorate_state_machine::query::progress;
+use quorate_state_machine::engine::keys::{Key, at};
+use quorate_state_machine::engine::query::progress;
 use quorate_state_machine::{MemoryView, SpaceId};
 
 use super::case::{Case, parse};

@@ -23,7 +23,7 @@ use axum::body::Body;
 use quorate_api::ApiConfig;
 use quorate_service::replica::Replica;
 use quorate_state_machine::MemoryView;
-use quorate_state_machine::keys::Key;
+use quorate_state_machine::engine::keys::Key;
 use serde_json::Value;
 use tower::ServiceExt;
 

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use quorate_api::replica::{Level, Replica};
-use quorate_state_machine::apply::{LockHeld, LockWaiting, Response};
-use quorate_state_machine::rejection::Code;
+use quorate_service::replica::{Level, Replica};
+use quorate_state_machine::engine::apply::{LockHeld, LockWaiting, Response};
+use quorate_state_machine::engine::rejection::Code;
 use quorate_state_machine::{
     AcquireLock, Command, FencingToken, GetWait, LockId, LockWait, ReleaseLock, RenewLock, Revision, WaiterId,
 };

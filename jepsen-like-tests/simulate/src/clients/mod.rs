@@ -9,7 +9,7 @@ mod streams;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_api::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions};
+use quorate_service::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions};
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateRoom, Envelope, Idempotency, Outcome, Rejection, RoomKind, SpaceId, TypedQuery,
 };

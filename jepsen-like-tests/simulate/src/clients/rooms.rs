@@ -1,10 +1,11 @@
 //! The room client. It sends messages, retries sends and reads rooms.
 
-use quorate_api::replica::Level;
-use quorate_state_machine::apply::{Response, Sent};
+use quorate_service::replica::Level;
+use quorate_state_machine::engine::apply::{Response, Sent};
+use quorate_state_machine::engine::query;
 use quorate_state_machine::{
     Caller, Command, GetPage, Idempotency, Message, NewMessage, Outcome, Page, PageBounds, Query, SendMessages, Seq,
-    SpaceId, query,
+    SpaceId,
 };
 use quorate_storage::state::{MemoryState, StateStore};
 use quorate_torture::history::{Entry, Kind, Process, READ, SEND};
@@ -194,7 +195,7 @@ async fn send_once(
     core: &Core,
     room: &str,
     text: &str,
-) -> Result<Outcome, quorate_api::replica::ReplicaError> {
+) -> Result<Outcome, quorate_service::replica::ReplicaError> {
     let by_key = text.bytes().last().is_some_and(|digit| digit % 2 == 0);
     let key = by_key.then(|| Idempotency {
         key: text.to_owned(),

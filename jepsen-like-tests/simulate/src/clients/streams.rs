@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use quorate_api::replica::{Level, Replica};
-use quorate_state_machine::apply::{Response, Sent};
-use quorate_state_machine::codec::Since;
+use quorate_service::replica::{Level, Replica};
+use quorate_state_machine::engine::apply::{Response, Sent};
+use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
     Command, EditMessage, GetChanges, GetRoom, Position, RoomChange, RoomChangeBody, RoomChanges, RoomCursor, Seq,
     Topic,

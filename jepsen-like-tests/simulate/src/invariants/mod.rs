@@ -126,7 +126,7 @@ fn observe(node: &Node, before: Option<NodeView>, is_new: bool) -> NodeView {
         Some(core) => {
             let metrics = core.raft.server_metrics();
             let metrics = metrics.borrow_watched();
-            let config = |of: &raft_node::types::StoredMembership| of.membership().get_joint_config().clone();
+            let config = |of: &raft_node::raft::types::StoredMembership| of.membership().get_joint_config().clone();
             (
                 metrics.state.is_leader().then_some(metrics.vote.leader_id.term),
                 vec![

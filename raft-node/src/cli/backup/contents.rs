@@ -7,7 +7,7 @@ use std::path::Path;
 use bytes::Bytes;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
-use quorate_state_machine::contents::Content;
+use quorate_state_machine::chat::contents::Content;
 use quorate_storage::files::FileDir;
 use raft_node::files::archive::{HEADER_BYTES, parse_header};
 use serde::Serialize;

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, anyhow, bail, ensure};
-use quorate_api::tls::{certificate_info, certified_key};
+use quorate_api::server::tls::{certificate_info, certified_key};
 use quorate_client::secret;
 use quorate_client::tls::{pem, provider};
 use raft_node::peers::tls::host_of;

@@ -5,12 +5,12 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_api::address;
 use quorate_cli::cluster::nodes::describe_change;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_client::wire::{Change, ChangeKind, ChangeStep, NewNode};
 use quorate_client::{Client, Error};
+use quorate_service::address;
 
 use super::progress::Progress;
 

@@ -61,7 +61,7 @@ impl Node {
 fn parse_id(text: &str) -> Result<u64, String> {
     let plain = text.bytes().all(|byte| byte.is_ascii_digit());
     match text.parse() {
-        Ok(id) if plain && (1..=quorate_api::address::NODE_ID_MAX).contains(&id) => Ok(id),
+        Ok(id) if plain && (1..=quorate_service::address::NODE_ID_MAX).contains(&id) => Ok(id),
         _ => Err("expected a node id, such as 1, 2 or 3".to_owned()),
     }
 }

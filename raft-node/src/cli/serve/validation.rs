@@ -4,9 +4,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use ipnet::IpNet;
-use quorate_api::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
-use quorate_api::tls::KeyFiles;
+use quorate_api::server::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
+use quorate_service::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
 use quorate_state_machine::VERSION_MAX;
 use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use prometheus::Registry;
-use quorate_api::tls::KeyFiles;
+use quorate_api::server::tls::KeyFiles;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
 use tokio::io::{AsyncWriteExt, duplex};
 use tokio::net::TcpListener;

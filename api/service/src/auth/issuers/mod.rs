@@ -1,7 +1,7 @@
 //! Sign-in with tokens from external issuers, such as an app's back end or a company's login service.
 //!
 //! An issuer signs a JSON Web Token (RFC 7519) that identifies a person. `keys` provides the keys that verify the
-//! signature. The state machine maps the identity to a user ([`quorate_state_machine::identities`]).
+//! signature. The state machine maps the identity to a user ([`quorate_state_machine::accounts::identities`]).
 
 mod keys;
 

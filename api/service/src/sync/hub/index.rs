@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use bytes::Bytes;
-use quorate_state_machine::journal::Touched;
-use quorate_state_machine::news::JournalStep;
+use quorate_state_machine::feeds::journal::Touched;
+use quorate_state_machine::feeds::user_feed::JournalStep;
 use quorate_state_machine::{
     Activity, Audience, FeedEvent, FeedEventBody, JournalSteps, Position, Recipients, Revision, RoomId, User, UserId,
 };

@@ -6,10 +6,10 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::auth::token;
-use quorate_state_machine::changes::ChangeView;
-use quorate_state_machine::consumers::{
+use quorate_state_machine::bus::consumers::{
     Delivery, DeliveryId, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries, Taken, VISIBILITY_MS,
 };
+use quorate_state_machine::feeds::changes::ChangeView;
 use quorate_state_machine::{Caller, Conditions, Position, fields};
 
 use super::{check_range, contents, parse_list, render_lost};

@@ -1,5 +1,5 @@
 use quorate_state_machine::Message;
-use quorate_state_machine::codec::Since;
+use quorate_state_machine::engine::codec::Since;
 
 use super::testing::{at, change, room_changes};
 use super::*;

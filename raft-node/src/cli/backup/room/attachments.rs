@@ -6,7 +6,7 @@ use std::path::Path;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
 use quorate_client::{Client, Upload};
-use quorate_state_machine::files::{File, FileId, unpack};
+use quorate_state_machine::chat::files::{File, FileId, unpack};
 use quorate_state_machine::{Fatal, Message};
 
 use crate::cli::backup::contents::{self, ExtractTo};

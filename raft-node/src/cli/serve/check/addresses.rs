@@ -5,7 +5,7 @@ use std::fs::read_to_string;
 use std::net::{IpAddr, SocketAddr};
 
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
-use quorate_api::address::authority;
+use quorate_service::address::authority;
 use raft_node::config::Config;
 
 use super::Findings;

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use quorate_api::address::is_encrypted;
-use quorate_api::tls::{EXPIRY_WARNING_S, KeyFiles, Loaded, check_host, load_client_port_certificate};
+use quorate_api::server::tls::{EXPIRY_WARNING_S, KeyFiles, Loaded, check_host, load_client_port_certificate};
 use quorate_client::secret;
 use quorate_client::tls::{explain, pem, provider};
+use quorate_service::address::is_encrypted;
 use raft_node::clock::wall_ms;
 use raft_node::cluster::trust::trust;
 use raft_node::config::{Config, PeerFiles};
