@@ -149,7 +149,8 @@ impl<S: StateStore> NodeCore<S> {
             let place = self.audit_cursor().await?;
             match (place, output.last_position()) {
                 (None, _) => drop(self.save_audit_cursor(self.book.id, Some(self.position())).await),
-                // Check the file's position: a file from another cluster may be ahead of this state.
+                // Resume after the file's last line if that line is newer than the saved cursor. Ignore a line that is
+                // ahead of this node's state, because the file may come from another cluster.
                 (Some(place), Some(last))
                     if last.epoch == place.epoch
                         && last.revision <= self.position().revision

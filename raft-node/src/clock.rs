@@ -1,4 +1,5 @@
-//! The two clocks that a leader stamps on an entry.
+//! The two clocks with which a leader timestamps log entries: the wall clock, and the replicated clock that decides
+//! expiry.
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
@@ -57,10 +58,12 @@ impl Clock {
         }
     }
 
-    /// Returns the leadership of `term`. A new one starts at `applied_ms`, the clock of the applied state.
+    /// Returns the clock state of this node's leadership in `term`. For a new term, the clock starts at `applied_ms`,
+    /// the replicated clock's value in the applied state.
     fn leadership(&self, term: u64, applied_ms: u64) -> Leadership {
         let mut current = self.current.lock().expect("nothing panics while it holds the lock");
-        // Restart the clock if it is behind: entries applied after the term began may have later stamps.
+        // Restart the clock at `applied_ms` if it is behind that value. This happens if entries with later timestamps
+        // are applied after the term began.
         let goes_on = current.filter(|of| of.term == term && of.elapsed_ms() >= applied_ms);
         let leadership = goes_on.unwrap_or_else(|| Leadership::begin(term, applied_ms));
         *current = Some(leadership);

@@ -64,7 +64,8 @@ pub struct Config {
     pub advertise_client_url: String,
     /// How peers reach this node: `host:port`.
     pub advertise_peer_addr: String,
-    /// The voters of the first start, the same on each of them; empty on a node that joins later.
+    /// The voters with which a new cluster starts. The list must be the same on all of them. It is empty on a node that
+    /// joins later.
     pub initial_cluster: Vec<InitialMember>,
     /// Client URLs of the cluster that this node should join.
     pub join: Vec<String>,
@@ -146,7 +147,7 @@ impl Timers {
     }
 }
 
-/// A voter of the first start.
+/// One of the voters with which a new cluster starts, as listed in `--initial-cluster`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InitialMember {
     pub id: u64,
@@ -204,7 +205,8 @@ impl Config {
                 refuse!("{name}: nobody can reach {addr}; give the address that others use to reach this node");
             }
         }
-        // The other nodes use their own lists, so they would never dial an address that only this node knows.
+        // This node's advertised addresses must match its entry in `initial_cluster`. The other nodes dial the
+        // addresses in their own copies of that list, so they would never use a different one.
         for member in self.initial_cluster.iter().filter(|member| member.id == self.id) {
             if member.peer_addr != self.advertise_peer_addr {
                 refuse!(
@@ -320,7 +322,8 @@ impl Config {
         let voters = self.initial_cluster.len();
         if voters > 0 && voters.is_multiple_of(2) {
             advice.push(format!(
-                "{voters} voters survive no more failures than {} would: an odd number is better",
+                "a cluster of {voters} voters tolerates no more node failures than a cluster of {}: an odd \
+                 number is better",
                 voters - 1
             ));
         }

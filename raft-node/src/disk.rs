@@ -74,12 +74,12 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
 }
 
 /// Detects a hanging disk. A leader with such a disk answers no writes, so it hands leadership over if the disks of a
-/// majority work. If that fails, the process exits. If the other disks stall too, no other node would do better, so the
-/// leader waits much longer before it hands over.
+/// majority work. If the hand-over fails, the process exits. If the other disks stall too, no other node would do
+/// better, so the leader waits much longer before it hands over.
 ///
-/// A follower acknowledges no heartbeat while its disk hangs. If a majority does that, the leader pauses its
-/// heartbeats. So a node with a hanging disk ignores its election time-out until that pause is over. It still replaces
-/// a leader that has exited.
+/// A follower acknowledges no heartbeat while its disk hangs. If the disks of a majority hang, the leader therefore
+/// pauses its heartbeats, which must not be mistaken for its death. So a node whose disk hung starts no election on a
+/// time-out until that pause is over. It still replaces a leader whose process has exited.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
     let mut hung_since = None::<Instant>;
     let mut behind_since = None::<Instant>;
@@ -91,7 +91,7 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
         ticks.tick().await;
         let hangs = oldest().is_some_and(|age| age > election_max);
         if hangs && hung_since.is_none() {
-            tracing::warn!("the disk hangs: a log write has not finished within the election time-out");
+            tracing::warn!("the disk hangs: a Raft log write has not finished within the election time-out");
         }
         let now = Instant::now();
         hung_since = hangs.then(|| hung_since.unwrap_or(now));
@@ -101,7 +101,8 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
         core.raft.runtime_config().elect(now >= may_campaign_at);
         if !(hangs && core.leads() && core.majority_of_followers_has_whole_log()) {
             behind_since = None;
-            // A follower may lag only because it needs this disk, or because it cannot reach this node.
+            // After a long hang, hand over even if the followers lack entries. They may lag only because the missing
+            // entries must be read from this disk, or because they cannot reach this node.
             if hung_since.is_some_and(|since| now - since > election_max * 8) {
                 core.hand_over().await;
             }
@@ -109,11 +110,11 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
         }
         let behind_for = now - *behind_since.get_or_insert(now);
         if behind_for > election_max * 5 {
-            (core.on_fatal)("the disk hangs, and nobody has taken leadership over".to_owned());
+            (core.on_fatal)("the disk hangs, and nobody has taken leadership over, so this node stops".to_owned());
             return;
         }
-        // Wait before handing over: after a shared disk stalls, the nodes do not finish their writes at the same
-        // moment.
+        // Wait before handing over. If all nodes share a disk that stalled, the followers may merely have finished
+        // their writes a moment before this node.
         if behind_for > election_max {
             core.hand_over().await;
         }

@@ -29,8 +29,8 @@ pub mod tasks;
 
 pub use released::*;
 
-/// Checks that no dependency has planted bugs unless this crate's `testing` feature is on. `is_planted` is a `const fn`
-/// only when planted bugs are compiled out.
+/// Fails the build if planted bugs (deliberate bugs for testing the tests) are compiled into a dependency while this
+/// crate's `testing` feature is off. This works because `is_planted` is a `const fn` only when they are compiled out.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

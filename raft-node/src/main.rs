@@ -5,7 +5,8 @@ compile_error!(
     "quorate is never built with planted bugs: build `--bin quorate-planted`, or leave the feature `testing` out"
 );
 
-// Also catch planted bugs enabled through another package's features: `is_planted` is `const` only without them.
+// Also fail the build if another package's features enable the planted bugs (deliberate bugs for tests). This works
+// because `is_planted` is a `const fn` only when they are compiled out.
 #[cfg(not(feature = "testing"))]
 const _: () = {
     use quorate_state_machine::planted::{Bug, is_planted};

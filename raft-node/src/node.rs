@@ -75,9 +75,11 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct NodeCore<S: StateStore> {
     pub book: Arc<MemberList>,
     pub raft: Raft<S>,
-    /// Cached, because each request reads it several times, and each call to openraft would create and drop a receiver.
+    /// A receiver of openraft's server metrics. It is cached because each request reads it several times, and each call
+    /// to openraft would create and drop a receiver.
     pub server: ServerMetrics,
-    /// Cached for the same reason as `server`.
+    /// A receiver of openraft's data metrics. It is cached because each call to openraft would create and drop a
+    /// receiver.
     pub data: DataMetrics,
     pub state: S,
     pub pool: Arc<Pool>,
@@ -110,7 +112,7 @@ pub struct NodeCore<S: StateStore> {
     /// The cluster versions that this build supports.
     pub versions: Supported,
     pub clock: Clock,
-    /// The id of this run of the process.
+    /// The id of this run of the process. It changes at every restart.
     pub run: RunId,
     /// The TLS settings, used here to verify other nodes at their client URLs.
     pub tls: Tls,
@@ -241,7 +243,9 @@ impl<S: StateStore> NodeCore<S> {
             }),
             Ok(other) => unknown(format!("unexpected reply {other:?}")),
             Err(CallError::NotSent(_) | CallError::Closed) => Err(Attempt::Retry),
-            Err(error) => unknown(format!("forwarded to node {leader}: {error}")),
+            Err(error) => unknown(format!(
+                "the write was forwarded to node {leader}, but no result came back: {error}"
+            )),
         }
     }
 
@@ -315,7 +319,11 @@ impl<S: StateStore> NodeCore<S> {
         let (acks, within) = (&self.pool.followed, round_timeout(self.round_trips.expected()));
         match acks.wait_for_majority(since, self.book.id, within, voters).await {
             true => Ok(log_id),
-            false => Err("no majority confirmed the leader in time".to_owned()),
+            false => Err(
+                "no majority confirmed the leader in time: check that most nodes are running and can reach each \
+             other"
+                    .to_owned(),
+            ),
         }
     }
 
@@ -348,7 +356,9 @@ impl<S: StateStore> NodeCore<S> {
                         "too many reads are queued on this node".to_owned(),
                     ));
                 }
-                Ok(Err(ReadIndexError::NotConfirmed(reason))) => tracing::debug!(%reason, "a read index round failed"),
+                Ok(Err(ReadIndexError::NotConfirmed(reason))) => {
+                    tracing::debug!(%reason, "failed to confirm the leader for a batch of linearizable reads")
+                }
                 Err(_) => return Err(ReplicaError::NoLeader),
             }
             if tokio::time::timeout_at(deadline, tokio::time::sleep(RETRY_AFTER))
@@ -442,7 +452,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
             let encoded = envelope.encode();
             let needed = version::needed_by(&envelope, &encoded);
             self.await_version(needed, Instant::from_std(options.deadline)).await?;
-            // Audit notes are still written while the node shuts down.
+            // Commands that add a record to the audit log are still written while the node shuts down.
             let is_note = matches!(envelope.command, Command::NoteAudit(_));
             let is_over = || self.stopping.is_cancelled() && !is_note;
             let outcome = self.write_until(encoded.into(), options, is_over).await?;

@@ -28,7 +28,7 @@ pub(crate) fn start<S: StateStore>(
 ) -> anyhow::Result<Option<SearchIndexer>> {
     let dir = node_dir.search_dir();
     if !config.search {
-        // An index that is not updated would keep the words of redacted messages.
+        // Delete the old index. Since it is not updated, it would keep the words of redacted messages on disk.
         if let Err(error) = block_in_place(|| std::fs::remove_dir_all(&dir))
             && error.kind() != ErrorKind::NotFound
         {
@@ -36,7 +36,7 @@ pub(crate) fn start<S: StateStore>(
         }
         return Ok(None);
     }
-    // A store never changes its cluster, so the store id identifies both.
+    // The index is tied to the store id. A store never changes its cluster, so that id identifies the cluster too.
     let mut options = Options::new(dir, node_dir.identity().store_id);
     // Keep the index well within the journal's retention: if it falls behind the journal's start, it must be rebuilt.
     options.behind_max = options

@@ -25,7 +25,8 @@ pub fn check_consistency(
         found,
     };
     if let Some(applied) = applied {
-        // An installed snapshot is ahead of the log until the log is purged up to it.
+        // The state may be ahead of the log's end only through an installed snapshot, because the log is purged up to a
+        // snapshot after the installation.
         if Some(applied) > log.last.max(installed) {
             let found = match log.last {
                 Some(last) => format!("a log that ends at {last}"),
@@ -33,7 +34,8 @@ pub fn check_consistency(
             };
             return Err(lost_log(applied, found));
         }
-        // A node saves its vote for a leader before it accepts entries or snapshots from that leader.
+        // A log without a vote has lost data, because a node saves its vote for a leader before it accepts entries or
+        // snapshots from that leader.
         if log.vote.is_none() {
             return Err(lost_log(applied, "no vote".to_owned()));
         }

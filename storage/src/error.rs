@@ -36,11 +36,12 @@ pub enum OpenError {
     Occupied { dir: PathBuf },
 
     /// A command that was filling the directory, such as a restore, was interrupted.
-    #[error("{dir} is only half filled with {from}: repeat the command that filled it", dir = .dir.display())]
+    #[error("{dir} is only half filled with {from}, because a restore or recovery was interrupted: repeat \
+     the command that filled it", dir = .dir.display())]
     Unfinished { dir: PathBuf, from: String },
 
     /// The data was written by a newer build.
-    #[error("{what} has version {found}, this program reads up to version {supported}")]
+    #[error("{what} has version {found}, this program reads up to version {supported}: use a newer build")]
     TooNew { what: String, found: u64, supported: u64 },
 
     /// The disk has lost data that it had confirmed as synced. If this node voted, it could elect a leader that lacks
@@ -81,7 +82,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// `what` completes "failed to …".
+    /// Creates an IO error. `what` is the action that failed, worded to follow "failed to …".
     pub(crate) fn io(what: impl Into<String>, source: std::io::Error) -> Self {
         Self::Io {
             what: what.into(),

@@ -31,8 +31,8 @@ pub use error::{FatalHook, OpenError};
 #[doc(hidden)]
 pub use released::*;
 
-/// Checks that no dependency has planted bugs enabled unless this crate's `testing` feature is on. With them enabled,
-/// `is_planted` is not `const` and this does not compile.
+/// Fails the build if planted bugs (deliberate bugs for testing the tests) are compiled into a dependency while this
+/// crate's `testing` feature is off. This works because `is_planted` is a `const fn` only when they are compiled out.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

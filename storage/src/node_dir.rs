@@ -77,7 +77,8 @@ impl NodeDir {
                     from,
                 });
             }
-            // The first node that starts with a seed becomes its owner.
+            // A seed (restored or recovered data for a new cluster) belongs to no node yet. The first node that starts
+            // with it becomes its owner.
             Some(identity) if identity.node_id == NO_OWNER => {
                 let taken = Identity { node_id, ..identity };
                 save_identity(dir, &taken).map_err(during("write the identity of"))?;
@@ -254,7 +255,7 @@ fn load_identity(dir: &Path) -> Result<Option<Identity>, OpenError> {
     let line = |name: &str| {
         lines
             .get(name)
-            .ok_or_else(|| corrupt(format!("line {name} is missing")))
+            .ok_or_else(|| corrupt(format!("the line for `{name}` is missing")))
     };
     let number = |name: &str| {
         line(name)?

@@ -8,8 +8,8 @@ use anyhow::{Result, ensure};
 pub const CLIENTS_MAX: usize = 20_000;
 /// The maximum rate, in operations per second. A higher rate would measure the generator itself.
 pub const RATE_MAX: f64 = 1_000_000.0;
-/// The maximum length of the warm-up and of the measurement. It is a sanity limit, not one of the histograms or
-/// counters.
+/// The maximum length of the warm-up and of the measurement. It is only a sanity check: the histograms and counters
+/// could handle longer runs.
 pub const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of receipts kept for reading back.
 pub const SAMPLE_MAX: usize = 1_000_000;

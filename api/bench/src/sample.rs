@@ -1,6 +1,6 @@
 //! A uniform random sample of the acknowledged operations (reservoir sampling, Vitter's algorithm R).
 
-/// Holds at most `size` of the offered receipts.
+/// A random sample of at most `size` receipts, which identify the acknowledged operations to read back.
 #[derive(Debug)]
 pub(crate) struct Sample<R> {
     kept: Vec<R>,

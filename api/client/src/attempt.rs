@@ -46,7 +46,8 @@ struct Probes {
     any_answer: bool,
 }
 
-/// Probes for a request that waits, which a node without a leader cannot serve. They tolerate a normal failover.
+/// The health checks for a request that waits at the node, such as a long poll. They check readiness, because a node
+/// without a leader cannot serve such a request. They are lenient enough to outlast a normal failover.
 const READINESS_PROBES: Probes = Probes {
     path: "/readyz",
     pause: Duration::from_secs(2),
@@ -54,8 +55,8 @@ const READINESS_PROBES: Probes = Probes {
     failed_max: 3,
     any_answer: false,
 };
-/// Probes for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader still
-/// responds to these. A paused process does not, and another node becomes leader after a second.
+/// The health checks for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader
+/// still passes them. A paused process fails them, and the cluster replaces a paused leader after a second.
 const LIVENESS_PROBES: Probes = Probes {
     path: "/livez",
     pause: Duration::from_millis(300),
@@ -144,7 +145,7 @@ impl Client {
             }
             if !choice.wait.is_zero() {
                 tokio::time::sleep(choice.wait).await;
-                // Choose again, because other calls may have updated the route meanwhile.
+                // Choose the node again, because other calls may have learnt more about the nodes during the sleep.
                 continue;
             }
             let usual = self.options.attempt.min(REQUEST_TIMEOUT_MAX) + GRACE + request.wait;
@@ -211,12 +212,12 @@ impl Client {
         uncertain: bool,
     ) -> Verdict {
         let (node, url) = (choice.index, &choice.url);
-        // The node adds the wait to its time-out itself. If the budget is shorter than the wait, still allow time for
-        // the work.
+        // Subtract `request.wait`, because the node adds it to the time-out itself. If `budget` is shorter than
+        // `request.wait`, still give the node time to process the request.
         let works = budget
             .checked_sub(request.wait)
             .unwrap_or(budget.min(self.options.attempt).min(REQUEST_TIMEOUT_MAX));
-        // If little time is left, the node gets half of it.
+        // The node's time-out is `GRACE` shorter than the client's, but at least half as long.
         let asked = works.saturating_sub(GRACE).max(works / 2).max(Duration::from_millis(1));
         let mut builder = self
             .shared
@@ -304,8 +305,9 @@ impl Client {
         }
     }
 
-    /// Probes a node, and returns the reason once the probes keep failing. This detects a dead machine or paused
-    /// process, neither of which closes its connections. The request is then retried at another node with the same key.
+    /// Sends health checks to a node, and returns the reason once they keep failing. This detects a dead machine or
+    /// paused process, neither of which closes its connections. The request is then retried at another node with the
+    /// same idempotency key.
     async fn probe_until_failure(&self, url: &str, probes: &Probes) -> String {
         let time = probes.time.max(self.probe_time_min);
         let asks = self.with_times(time, time);
@@ -424,7 +426,8 @@ fn classify_response(
     let again = match status {
         StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS => true,
         _ if status.is_client_error() => false,
-        // A 507 says whether a retry can help. Other 5xx errors concern only one node.
+        // The body of a 507 (disk full) says whether a retry can help. Other 5xx errors concern only one node, so they
+        // are retried.
         StatusCode::INSUFFICIENT_STORAGE => problem.retryable,
         _ => true,
     };
@@ -492,8 +495,8 @@ fn has_response(error: &Error) -> bool {
     }
 }
 
-/// Returns whether the code describes one node's state, not overload. Its `Retry-After` is then ignored, because
-/// another node can serve the request, or this one can as soon as there is a leader.
+/// Returns whether the error code describes one node's state, not overload. The response's `Retry-After` is then
+/// ignored, because another node can serve the request, or this node can as soon as there is a leader.
 fn is_about_one_node(code: &str) -> bool {
     matches!(code, "no_leader" | "not_ready" | "shutting_down")
 }

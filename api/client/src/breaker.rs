@@ -26,7 +26,7 @@ struct State {
 
 /// The error for a call that was rejected because the breaker is open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the circuit breaker is open for another {} ms", retry_in.as_millis())]
+#[error("requests are paused after repeated failures: the circuit breaker is open for another {} ms", retry_in.as_millis())]
 pub struct BreakerOpen {
     pub retry_in: Duration,
 }

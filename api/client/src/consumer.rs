@@ -20,8 +20,8 @@ use crate::wire::{Deliveries, Delivery, Lost, Next};
 
 /// The API's limit on `max` and on the number of ids in one acknowledgement.
 const BATCH_MAX: usize = 1000;
-/// How long a stopping consumer waits for a poll in flight, whose response may carry deliveries. Any that it misses are
-/// delivered again after the group's `visibility_ms`.
+/// How long a stopping consumer waits for a poll in flight, whose response may carry deliveries. Deliveries that arrive
+/// too late are delivered again after the group's `visibility_ms`.
 const LAST_POLL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A member of an existing consumer group (see [`Client::put_group`]). Each change is handled at least once. Changes in
@@ -64,7 +64,11 @@ impl Display for ConsumerNotice {
         match self {
             Self::Lost(Lost { from, to }) => write!(f, "the changes from {from} to {to} are no longer kept"),
             Self::Unavailable(error) => write!(f, "{error}; still trying"),
-            Self::Overdue(count) => write!(f, "{count} deliveries waited longer than the group's visibility_ms"),
+            Self::Overdue(count) => write!(
+                f,
+                "{count} deliveries waited longer than the group's visibility_ms and will be delivered again: \
+             use a smaller batch or a longer visibility_ms"
+            ),
         }
     }
 }
@@ -159,8 +163,8 @@ impl Consumer {
                 polling = self.poll(poll, visibility, not_before).boxed().fuse();
                 not_before = Instant::now().max(not_before) + POLL_PAUSE;
             }
-            // When stopping, let the poll end first. An acknowledgement unblocks a room, whose next changes would go to
-            // a poll that is about to be dropped.
+            // When stopping, send acknowledgements only after the poll has ended. An acknowledgement makes the store
+            // deliver the room's next changes, which would go to a poll that is about to be dropped.
             if settling.is_terminated()
                 && (!ending || polling.is_terminated())
                 && let Some(receipts) = work.take_receipts(BATCH_MAX)
@@ -176,7 +180,8 @@ impl Consumer {
                 () = &mut stop, if stopped_at.is_none() => stopped_at = Some(Instant::now()),
                 settled = &mut settling, if !settling.is_terminated() => match settled {
                     Ok(()) => {}
-                    // Retry these before later acknowledgements, or their changes would be redelivered out of order.
+                    // Retry the unsent acks and nacks before any later ones, or their changes would be redelivered out
+                    // of order.
                     Err((error, untold)) if is_outage(&error) && !ending => {
                         notice(ConsumerNotice::Unavailable(error));
                         work.put_back(untold);

@@ -6,7 +6,8 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{Instance, Service, ServiceQuery};
 
-/// The wait of one long poll. It is shorter than the idle time-out of common proxies and the client's default deadline.
+/// How long the node may hold one long poll open. This is shorter than both the idle time-out of common proxies and the
+/// client's default deadline.
 pub(crate) const POLL_WAIT: Duration = Duration::from_secs(20);
 /// The minimum interval between the starts of empty polls, in case a node responds without waiting.
 pub(crate) const POLL_PAUSE: Duration = Duration::from_millis(100);

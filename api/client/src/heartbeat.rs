@@ -23,7 +23,8 @@ use crate::error::Error;
 const CALL_MIN: Duration = Duration::from_millis(100);
 /// The interval from the start of a failed heartbeat to the next, which avoids a tight loop if nodes fail at once.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// The cap on the safety margin, by which a holder stops before its ttl ends. The margin is a tenth of the ttl.
+/// The upper limit of the safety margin. A holder stops working a tenth of the ttl before the ttl ends, but never more
+/// than this early.
 const MARGIN_MAX: Duration = Duration::from_secs(1);
 
 /// The heartbeat timings derived from a ttl.

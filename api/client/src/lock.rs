@@ -11,11 +11,11 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{AcquireLock, HeldLock, Lock, LockList, LockStatus, LockStatusList, RenewLock};
 
-/// The minimum remaining wait for which another request is sent.
+/// The minimum waiting time that must be left for the client to request the lock again.
 const WAIT_MIN: Duration = Duration::from_millis(100);
 /// The time limit for releasing a granted lock that will not be returned to the caller. Failing that, the lock expires.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before requesting a lock again after a wait ended early.
+/// The pause before requesting a lock again, if the previous request stopped waiting for it early.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Like all other calls, these can fail with any [`Error`].
@@ -35,7 +35,8 @@ impl Client {
         let begun = Instant::now();
         let wait = Duration::from_millis(wanted.wait_ms.unwrap_or(0));
         let until = begun + wait + self.options.deadline;
-        // The first request uses the caller's exact wait, because a retry with the caller's own key must be identical.
+        // The first request uses exactly the caller's `wait_ms`. If the caller repeats the call with its own
+        // idempotency key, the request must be identical.
         let mut left = wait;
         loop {
             let asked = Instant::now();
@@ -47,13 +48,14 @@ impl Client {
             let answer = self.execute(&request).await;
             let answer = answer.and_then(|bytes| decode::<HeldLock>(&bytes, true));
             let error = match answer {
-                // An earlier attempt got the lock, which may have been released when that attempt disconnected.
+                // An earlier attempt got the lock, but it may have been released when that attempt disconnected. Renew
+                // it to find out.
                 Ok(held) if held.expires_in_ms == 0 => {
                     let asked = Instant::now();
-                    // The caller's key belongs to the acquisition, so renew without it.
+                    // The caller's idempotency key belongs to the request that acquired the lock, so renew without it.
                     match self.without_call_options().renew_lock(lock, held.token, None).await {
                         Ok(held) => return Ok(counted_from(begun, held, asked)),
-                        // With the caller's key, another attempt would get the same response.
+                        // With the caller's idempotency key, another attempt would get the same response.
                         Err(error) if self.key.is_some() => return Err(error),
                         Err(error) if error.code() == Some("lock_lost") => error,
                         Err(error) => {
@@ -191,12 +193,13 @@ impl LockGuard {
         let asked = Instant::now();
         let held = client.acquire_lock(lock, wanted).await?;
         let mut guard = Self {
-            // The caller's key belongs to the acquisition, so later calls must not use it.
+            // The caller's idempotency key belongs to the request that acquired the lock, so later calls must not use
+            // it.
             client: client.without_call_options(),
             certain_until: asked + Duration::from_millis(held.expires_in_ms),
             held,
         };
-        // Renew at once if the wait has used up more than half of the ttl.
+        // Renew at once if waiting for the lock has used up more than half of the ttl.
         if guard.certain_for() < Duration::from_millis(wanted.ttl_ms) / 2
             && let Err(error) = guard.renew().await
         {

@@ -6,8 +6,8 @@ use crate::wire::Cluster;
 
 /// The number of known nodes at which a client stops learning more. It is larger than any cluster.
 const NODES_MAX: usize = 32;
-/// The first backoff after a node fails. It grows by half with each failure, so a client waits little longer than the
-/// cluster needs to replace a leader.
+/// The first backoff after a node fails. It grows by only 50 % with each failure, so that a client resumes soon after
+/// the cluster has replaced its leader.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_GROWTH: f64 = 1.5;
 /// The longest backoff. It is short so that a recovered node is soon used again.
@@ -35,7 +35,7 @@ struct Node {
     id: Option<u64>,
     /// Whether a cluster member advertises this URL as its own.
     is_advertised: bool,
-    /// The id and advertised URL of a node that responded here, if it advertises a different URL.
+    /// The id and advertised URL of a node that responded at this URL but advertises a different one.
     advertised_elsewhere: Option<(u64, String)>,
     /// Whether several nodes have responded at this URL.
     is_balancer: bool,
@@ -81,7 +81,8 @@ impl Route {
     /// skipped. If all are in backoff, it chooses the one whose backoff ends first.
     pub(crate) fn choose(&self, write: bool, now: Instant) -> Choice {
         let count = self.nodes.len();
-        // The nodes behind a load balancer often cannot be reached directly. They forward writes to the leader.
+        // Do not send writes directly to the leader if the client uses a load balancer. The nodes behind it often
+        // cannot be reached directly, and they forward writes to the leader anyway.
         let leader = self.leader.filter(|_| write && !self.is_balancer(self.preferred));
         let order = leader
             .into_iter()
@@ -97,7 +98,8 @@ impl Route {
         }
     }
 
-    /// Records the hints from a response. Returns whether they name a leader whose URL is not known yet.
+    /// Records the node id and leader id from a response's headers. Returns whether they name a leader whose URL is not
+    /// known yet.
     pub(crate) fn record_hints(&mut self, index: usize, hints: Hints) -> bool {
         if hints.node.is_some() {
             let node = &mut self.nodes[index];

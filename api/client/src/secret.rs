@@ -55,7 +55,7 @@ pub fn decoded(bytes: &[u8]) -> Cow<'_, [u8]> {
 /// Fails if the content is not text.
 pub fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
     let bytes = decoded(bytes);
-    let text = std::str::from_utf8(&bytes).map_err(|_| "it is not text: save it as UTF-8")?;
+    let text = std::str::from_utf8(&bytes).map_err(|_| "the file is not text: save it as UTF-8")?;
     let text = text.replace("\r\n", "\n");
     // Concatenated files have byte order marks in the middle, and text copied from web pages has zero-width spaces.
     let is_blank = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');

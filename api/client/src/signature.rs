@@ -43,7 +43,9 @@ impl HookSecret {
         let key = secret.strip_prefix("whsec_").and_then(|key| STANDARD.decode(key).ok());
         match key.filter(|key| !key.is_empty()) {
             Some(key) => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key))),
-            None => Err(Error::Invalid("a hook secret must be whsec_ and a base64 key".into())),
+            None => Err(Error::Invalid(
+                "a hook secret must be the prefix whsec_ followed by a base64 key".into(),
+            )),
         }
     }
 

@@ -46,7 +46,7 @@ impl Client {
     /// # Panics
     /// If called outside a Tokio runtime.
     pub fn socket(&self) -> Socket {
-        // Every order holds a semaphore permit, so the channel is never full.
+        // Every queued send holds one of `IN_FLIGHT_MAX` semaphore permits, so the channel is never full.
         let (orders, received) = mpsc::channel(IN_FLIGHT_MAX);
         tokio::spawn(Driver::new(self.clone(), received).run());
         Socket {

@@ -18,8 +18,8 @@ const PIECE_BYTES: usize = 128 << 10;
 const FINISH_ALLOWANCE: Duration = Duration::from_secs(60);
 /// The slowest expected rate at which a node copies a complete file to the others. The time-out allows for it.
 const COPIED_BYTES_PER_S: u64 = 1 << 20;
-/// The number of attempts whose transfer time does not count towards the deadline. The limit ensures that an upload
-/// which always fails near its end is eventually abandoned.
+/// The number of attempts whose transfer time does not count towards the deadline. Without this limit, an upload that
+/// always fails near its end would be retried forever.
 const FREE_ATTEMPTS_MAX: u32 = 4;
 
 /// The content and name of a file for [`crate::Client::upload`].

@@ -20,24 +20,27 @@ use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, WriteOptio
 
 /// The interval for which notes are collected before they are written to the log together.
 const BATCH_INTERVAL: Duration = Duration::from_secs(1);
-/// The interval while there are too many notes, as when an attacker guesses passwords or floods the audit to hide
-/// something. It limits the growth of the log and the state to about 100 MB a day.
+/// The interval between two batches of audit notes during a flood, as when an attacker guesses passwords or tries to
+/// hide an action among many others. It limits the growth of the log and the state to about 100 MB a day.
 const FLOOD_BATCH_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of summary notes. Notes that do not fit are merged into summaries, which have a count but no
 /// details.
 const SUMMARIES_MAX: usize = AUDIT_NOTES_MAX / 8;
-/// The maximum number of distinct pending notes. One slot is reserved for the count of notes that fit in no summary.
+/// The maximum number of distinct pending notes that keep their details. One slot is reserved for the count of notes
+/// that fit in no summary.
 const DETAILS_MAX: usize = AUDIT_NOTES_MAX - SUMMARIES_MAX - 1;
-/// Anyone can cause refusals, so they get only half of the notes and summaries. That leaves space for admins' actions.
+/// The maximum number of audit notes and summaries for refused requests. Anyone can cause refusals, so they get only
+/// half of the space, and the rest stays free for admins' actions.
 const REFUSALS_MAX: usize = AUDIT_NOTES_MAX / 2;
 const REFUSAL_SUMMARIES_MAX: usize = SUMMARIES_MAX / 2;
-/// The time within which a repeated action is noted only once. Programs read a room many times a second.
+/// The time within which a repeated action is audited only once. Without it, a program that reads a room many times a
+/// second would flood the audit.
 const REPEAT_WINDOW: Duration = Duration::from_secs(60);
 /// The number of recent notes that are remembered to detect repeats. An action that was forgotten is noted again.
 const RECENT_MAX: usize = 256;
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The time that a stopping node has to write its remaining notes. It has handed over leadership by then, so it retries
-/// often.
+/// The time that a stopping node has to write its remaining audit notes. The node has just handed over leadership, so
+/// the write may fail at first and is retried often.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 const FINISH_RETRY: Duration = Duration::from_millis(50);
 
@@ -54,7 +57,7 @@ pub struct Audit {
 /// The audit notes that are waiting to be written to the log.
 #[derive(Default)]
 struct Notes {
-    /// Held to scan a few hundred entries, never across an await.
+    /// This mutex is held only to scan a few hundred entries, never across an await.
     pending: Mutex<Pending>,
     added: Arc<Notify>,
     /// Held while a batch of notes is being written.
@@ -89,7 +92,8 @@ impl Notes {
         if gathered.recent.iter().any(|(_, known)| is_same(known, &note)) {
             return;
         }
-        // A note that was only counted is not remembered, so its next repeat can be recorded in full.
+        // If the note's details were dropped for lack of space, do not add it to `recent`. Its next repeat can then be
+        // recorded in full.
         if gathered.add(note.clone()) {
             if gathered.recent.len() >= RECENT_MAX {
                 gathered.recent.pop_front();
@@ -296,7 +300,7 @@ impl Audit {
         }
     }
 
-    /// Notes that a stream continues only because its reader is an admin. Returns `false` if auditing is off.
+    /// Records in the audit that a stream's reader has access only as an admin. Returns `false` if auditing is off.
     pub fn note_stream(&self, caller: &Caller, origin: &Origin, room: &str) -> bool {
         if !self.replica.is_audited() {
             return false;
@@ -321,7 +325,8 @@ impl Audit {
         }
     }
 
-    /// Notes a refusal that was caused by the caller's identity. `caller` is `None` for an anonymous request.
+    /// Records in the audit that a request was refused because of who the caller is. `caller` is `None` for an
+    /// anonymous request.
     pub fn note_refused(&self, request: &dyn Request, caller: Option<Caller>, told: AuditEvent, code: Option<Code>) {
         let of_person = [
             Code::Forbidden,
@@ -371,8 +376,8 @@ impl Audit {
         }
     }
 
-    /// Records an action before it starts. If that fails by the request's deadline, the action fails too, because both
-    /// need a majority.
+    /// Records an action in the audit before it starts. If the record cannot be written by the request's deadline, the
+    /// action fails too, because both need a majority of the nodes.
     pub async fn note_begun(&self, request: &dyn Request, caller: Caller, told: AuditEvent, deadline: Instant) {
         if self.replica.is_audited() {
             let note = self.note(Some(caller), self.origin(request, false), told, AuditResult::Begun);

@@ -22,10 +22,10 @@ pub struct Limits {
     /// Maximum open connections; one with a stream takes 26 kB. Further connections get a bare 503 and are closed, so
     /// that a client with several endpoints tries the next one immediately. Pausing `accept` would leave it hanging.
     pub connections_max: usize,
-    /// Maximum concurrent reads, fewer than may wait for one round of linearizable reads. Beyond this limit and each of
-    /// the next five, requests get 429 `overloaded`.
+    /// Maximum concurrent reads. It is below the replica's own limit on linearizable reads that wait together. Beyond
+    /// this limit and each of the next five, requests get 429 `overloaded`.
     pub reads_max: usize,
-    /// Maximum concurrent writes: as many as may wait at the leader.
+    /// Maximum concurrent writes. It equals the number of writes that the leader can queue.
     pub writes_max: usize,
     /// Maximum concurrent requests to the cluster administration routes, which have few callers.
     pub admin_max: usize,
@@ -50,8 +50,9 @@ pub struct Limits {
     /// Maximum bytes of responses that this node holds until they are written, which a slow client can delay. A read
     /// whose response does not fit gets 429 `overloaded`. The rows of a large page count while they are read.
     ///
-    /// Large responses are divided among callers like large bodies. Two at a time may exceed a caller's quarter, and
-    /// each counts as a quarter. Streams that are catching up wait for space; together they get a quarter.
+    /// Large responses together get three quarters of the limit, and those of one caller a quarter. Up to two responses
+    /// at a time may be larger than a quarter, and each counts as only a quarter. Streams that are catching up wait for
+    /// space; together they get a quarter.
     pub answers_bytes_max: usize,
     /// Maximum concurrent uploads; one user may have a quarter of them. Further ones get 429 `overloaded`.
     pub uploads_max: usize,
@@ -75,13 +76,14 @@ pub struct Limits {
     pub body_bytes_max: usize,
     /// The time after which a connection is closed if it is new and silent, or has not completed a request head.
     pub header_read_timeout: Duration,
-    /// The time after which an idle connection is closed. There is no gain in exceeding the idle time-out of clients'
-    /// pools, and a shorter time makes them reconnect.
+    /// The time after which an idle connection is closed. It should match the idle time-out of clients' connection
+    /// pools: a longer time gains nothing, and a shorter one makes clients reconnect.
     pub keep_alive_timeout: Duration,
     /// The time within which the whole body must arrive; otherwise the request gets 408.
     pub body_read_timeout: Duration,
-    /// In each window of this length, `body_window_bytes_min` bytes or the rest of the body must arrive; otherwise the
-    /// request gets 408. So a trickling body holds its permit for only one window, while a merely slow one continues.
+    /// In each time window of this length, `body_window_bytes_min` bytes or the rest of the body must arrive; otherwise
+    /// the request gets 408. So a client that sends almost nothing is refused after one window, while a merely slow one
+    /// can continue.
     pub body_window: Duration,
     pub body_window_bytes_min: usize,
     /// The time after which a client is disconnected if it has read less than [`WRITTEN_BYTES_MIN`] of its pending

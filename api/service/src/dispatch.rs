@@ -13,8 +13,8 @@ use crate::error::Error;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
 use crate::service::Service;
 
-/// A read of more row bytes than this must wait for a permit. An ordinary page is below the limit, and a message with
-/// the longest text is above it.
+/// A query that reads more bytes of rows than this must first wait for a permit for expensive work. An ordinary page of
+/// messages is below the limit, and a message with the longest text is above it.
 const QUICK_BYTES_MAX: usize = 64 << 10;
 
 /// What a client may ask of a write besides its command.
@@ -99,7 +99,10 @@ impl Committed<Done> {
                 replayed,
             }),
             // This can only be a bug.
-            Err(_) => Err(Error::internal("the result does not match the command", true)),
+            Err(_) => Err(Error::internal(
+                "the node produced the wrong type of result for this command: this is a bug",
+                true,
+            )),
         }
     }
 }
@@ -108,7 +111,7 @@ impl Committed<Done> {
 pub struct Read<A> {
     pub answer: A,
     pub position: Position,
-    /// The budget share that a large result holds until its JSON is counted.
+    /// The memory reserved for a large result. It is held until the JSON response counts against the budget instead.
     _share: Option<Share>,
 }
 
@@ -207,7 +210,7 @@ impl Service {
             .acquire_for_read(&caller, is_privileged, options.deadline)
             .await?;
         let mut metered = Metered::new(query, caller, &self.responses);
-        // The first attempt has already waited until the state was recent enough.
+        // The first run of the query has already waited until the state was recent enough, so this run need not wait.
         let level = Level::Present;
         self.run_query(request, &mut metered, ReadOptions { level, ..options })
             .await?;

@@ -33,8 +33,8 @@ pub trait Replica: Send + Sync + 'static {
     /// Returns a channel that is updated whenever the topic may have changed on this node.
     ///
     /// Updates are only hints. The receiver queries the state for the actual change, so nothing is lost when hints are
-    /// coalesced. The value is the store's revision after the latest such change, and a read that starts afterwards
-    /// reflects it. The initial value may be any earlier revision, or 0.
+    /// coalesced. The channel's value is the store's revision after the topic's latest change. A read that starts after
+    /// an update sees that change. The initial value may be any earlier revision, or 0.
     fn watch(&self, topic: Topic) -> watch::Receiver<u64>;
 
     /// Returns the status of this node and its leader. It does no IO, so it is cheap enough to call for every response.
@@ -65,8 +65,8 @@ pub trait Replica: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Returns `Ok` if the leader is known and this node has applied all that was committed when it asked the leader.
-    /// Otherwise returns the reason.
+    /// Returns `Ok` if this node knows the leader and has applied the log up to the commit index that it obtained from
+    /// the leader. Otherwise returns the reason why the node is not ready.
     fn readiness(&self) -> Result<(), String>;
 
     /// Returns the cluster as this node sees it. Asks the other nodes for their status, within the deadline.
@@ -298,7 +298,10 @@ pub enum ReplicaError {
     #[error("the disk is full")]
     DiskFull,
     /// 410: the position belongs to another epoch.
-    #[error("the position belongs to another epoch of this store")]
+    #[error(
+        "the position is from another epoch (another store, or this one before a restore or recovery): \
+     read again without it"
+    )]
     PositionExpired,
     /// 504: the write was proposed or forwarded, and may or may not have been applied.
     #[error("the outcome is not known: {0}")]
@@ -319,7 +322,8 @@ pub struct NodeStatus {
     /// estimate includes time without a leader, which the replicated clock does not count. So such time can make a
     /// remaining ttl look shorter, but never longer.
     pub elapsed_ms: u64,
-    /// The identity of this run of this node. Waiters that are registered under it are gone when the process exits.
+    /// Identifies this node's current process. Lock waiters are registered under this identity, and do not outlive the
+    /// process.
     pub home: WaiterNode,
 }
 

@@ -1,6 +1,8 @@
-//! Batches the acknowledgements that one caller sends for one group. Each request is answered after its batch commits.
+//! Batches the acknowledgements that one caller sends for one consumer group. Each request is answered after its batch
+//! commits.
 //!
-//! The pause between two commands also paces a member that keeps up, so that it receives its changes in batches.
+//! The pause between two batches also slows down a consumer that is up to date, so that it receives several changes at
+//! a time.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -28,13 +30,15 @@ const BATCHES_MAX: usize = 4096;
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Key {
     caller: String,
-    /// Identifies the group and whether a follower redirects.
+    /// The request's path names the consumer group, and its query says whether a follower should redirect to the
+    /// leader.
     path_and_query: String,
 }
 
 #[derive(Default)]
 pub(super) struct Acks {
-    /// Contains a key while that key's task is running. Held for a look-up, never across an await.
+    /// The next batch for each key. A key is present while its task is running. The mutex is held only briefly, never
+    /// across an await.
     waiting: Mutex<HashMap<Key, Option<Batch>>>,
 }
 
@@ -75,7 +79,8 @@ pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliver
 
 /// Merges the batch into the pending one for `key`. Returns the batch if it must be proposed separately.
 fn add_to_batch(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
-    // A condition applies only to its own request. Requests without ids could join a batch without limit.
+    // Do not batch a request with conditions, because they must apply only to that request. Do not batch one without
+    // ids either, because any number of those would fit in a batch.
     if batch.envelope.conditions != Conditions::default() || batch.command.acks.is_empty() {
         return Some(batch);
     }

@@ -12,7 +12,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(300);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
 /// The number of consecutive failures that opens the breaker.
 const FAILURES_TO_OPEN: u32 = 10;
-/// The longest pause between probes. It is shorter than a room's longest pause, because it blocks all rooms.
+/// The longest pause between trial requests while the circuit breaker is open. It is shorter than a single room's
+/// longest backoff, because an open breaker blocks all rooms.
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// Returns the pause after a delivery has failed `failures` times. `chance`, from 0 to 1, shortens it by up to a
@@ -31,15 +32,16 @@ pub(super) struct Breaker {
     /// Held for a few instructions, never across an await.
     failed: Mutex<Failed>,
     is_open: watch::Sender<bool>,
-    /// Held during a probe. Rooms take turns, so a room that always fails cannot keep the breaker open.
+    /// This mutex is held during a trial request. Rooms acquire it in turn, so a room whose deliveries always fail
+    /// cannot keep the breaker open.
     probe: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
 struct Failed {
     in_a_row: u32,
-    /// The number of failed probes. Only probes lengthen the pause, because many concurrent failures say no more than
-    /// one.
+    /// The number of failed trial requests since the breaker opened. Only these lengthen the pause, because many
+    /// concurrent failures of ordinary requests count as one outage.
     probes: u32,
     probe_at: Option<Instant>,
 }

@@ -29,7 +29,8 @@ pub(super) struct HookSender {
     pub(super) hook: RunningHook,
     signer: Signer,
     breaker: Breaker,
-    /// A permit for one request outside the node-wide limit, so that slow hooks cannot starve this one.
+    /// A permit that lets this hook make one request outside the node-wide limit, so that other, slow hooks cannot
+    /// starve it.
     reserved_permit: Semaphore,
     extra_permits: Semaphore,
     /// Held to update or take the report, never across an await.
@@ -178,7 +179,8 @@ impl Failure {
                 SendError::NotSent(_) => "unreachable",
                 SendError::Unknown(_) => "unanswered",
             },
-            // The error text may quote the receiver's certificate, and the store refuses control characters.
+            // Remove control characters, because the store refuses them. They can occur if the error text quotes the
+            // receiver's certificate.
             reason: words
                 .chars()
                 .filter(|c| !c.is_control())

@@ -61,8 +61,8 @@ struct Driver {
     sender: Arc<HookSender>,
     runner: Runner,
     rooms: JoinSet<()>,
-    /// Outcomes that the store has not confirmed yet. No deliveries are taken meanwhile, so the queue's window bounds
-    /// their number.
+    /// Delivery outcomes that the store has not confirmed yet. No new deliveries are fetched meanwhile, so the queue's
+    /// limit on pending deliveries bounds their number.
     unsettled: SettleDeliveries,
     /// Whether the receiver responded with 410 Gone.
     is_gone: bool,
@@ -93,11 +93,12 @@ impl Driver {
         }
     }
 
-    /// Runs one round. Returns the delay after which the next round is due even without a write or a report.
+    /// Runs one round of recording outcomes and fetching new deliveries. Returns the delay after which the next round
+    /// must run, even if no write or finished delivery wakes the driver.
     async fn round(&mut self) -> Result<Option<Duration>, PushError> {
         while let Some(ended) = self.rooms.try_join_next() {
             if ended.is_err() {
-                // The task panicked, so its deliveries would never be settled.
+                // The room's task panicked, so it will never report its deliveries. Restart to release them.
                 self.restart().await;
             }
         }
@@ -128,7 +129,8 @@ impl Driver {
     }
 
     async fn take(&mut self, take: TakeDeliveries) -> Result<(), PushError> {
-        // The name may belong to a different hook by this time, whose changes must not be sent to this URL.
+        // Require the hook to be unchanged. Its name may belong to a different hook by now, whose changes must not be
+        // sent to this URL.
         let unchanged = Conditions {
             if_match: Some(self.sender.hook.rev),
             ..Conditions::default()
@@ -153,8 +155,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Restarts under a new runner id to release leases that no task owns. Such leases never time out, but a take by a
-    /// different runner ends them all.
+    /// Restarts under a new runner id, to release deliveries that are leased to this driver but that no task is
+    /// handling. Such leases never time out, but they all end when a different runner id fetches deliveries.
     async fn restart(&mut self) {
         self.rooms.shutdown().await;
         self.runner.run = rand::random();

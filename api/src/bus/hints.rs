@@ -12,14 +12,15 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::app::App;
 
-/// The time since the last check after which any write wakes the follower. This lets it move past unwanted changes
-/// before they expire from the journal.
+/// If the last check of the change feed is this long ago, any write wakes the long poll or hook, even an irrelevant
+/// one. It can then advance its position past irrelevant changes before they expire from the journal.
 const ANY_WRITE_AFTER: Duration = Duration::from_secs(30);
 
 pub(super) struct Hints {
     follower: GetFollowerTopics,
     writes: watch::Receiver<u64>,
-    /// Empty until the first wait, so that a poll that finds changes immediately costs nothing extra.
+    /// The topics whose changes wake the long poll or hook. They are looked up only when it first has to wait, so that
+    /// a poll that finds changes immediately costs nothing extra.
     topics: Vec<Topic>,
     /// One receiver per topic.
     receivers: Vec<watch::Receiver<u64>>,
@@ -38,7 +39,7 @@ impl Hints {
         }
     }
 
-    /// Clears pending hints. Call it before each later check.
+    /// Discards pending wake-ups. Call it before each check of the change feed except the first.
     pub(super) fn reset(&mut self) {
         self.writes.mark_unchanged();
         self.receivers.iter_mut().for_each(watch::Receiver::mark_unchanged);
@@ -50,7 +51,7 @@ impl Hints {
         has_changed(&self.writes)
     }
 
-    /// Waits until there is a hint newer than the last check. Cancel safe.
+    /// Waits until a write since the last check may have added a relevant change. Cancel safe.
     pub(super) async fn next(&mut self, app: &App) {
         if self.receivers.iter().any(has_changed) {
             return;
@@ -61,7 +62,7 @@ impl Hints {
         if topics != self.topics {
             self.receivers = topics.iter().map(|topic| subscribe(app, *topic)).collect();
             self.topics = topics;
-            // The new receivers did not see writes made since the last check.
+            // The new receivers missed any writes since the last check, so return at once if there were some.
             if self.has_any_write() {
                 return;
             }

@@ -1,4 +1,4 @@
-//! Long polls for changes. A poll checks at a limited rate, regardless of how many hints it gets.
+//! Long polls for changes. A poll checks for changes at a limited rate, however often writes wake it.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
@@ -22,8 +22,8 @@ const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(50);
 /// groups.
 const GROUP_LOCKS: usize = 256;
 
-/// Makes the members of a group that were woken together check one at a time. Otherwise each would propose a take for
-/// the same change.
+/// Mutexes that make the members of a consumer group check for changes one at a time. Otherwise all members that were
+/// woken together would each propose a command to fetch the same change.
 pub(super) struct GroupLocks {
     hasher: RandomState,
     turns: Vec<Mutex<()>>,
@@ -62,7 +62,7 @@ impl<'a> Poll<'a> {
         }
     }
 
-    /// Waits for a hint, or until `due` has elapsed. Returns `false` if the poll is over.
+    /// Waits until there may be new changes, or until `due` has elapsed. Returns `false` if the poll is over.
     pub(crate) async fn wait(&mut self, due: Option<Duration>) -> Result<bool, Problem> {
         let now = Instant::now();
         if now >= self.until {
@@ -78,7 +78,8 @@ impl<'a> Poll<'a> {
             () = sleep_until(wake_at) => wake_at == self.until,
             () = self.hints.next(&self.call.app) => false,
         };
-        // If there were unwanted writes, check one last time, so that the response has the current position.
+        // If there were writes, even irrelevant ones, check one last time, so that the response has the current
+        // position.
         if is_over && !self.hints.has_any_write() {
             return Ok(false);
         }

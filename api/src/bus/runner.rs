@@ -52,7 +52,8 @@ pub(crate) async fn run(app: Weak<App>) {
         if running.is_empty() && !app.replica.has_hooks() {
             continue;
         }
-        // A local read is enough: a new leader that is still applying entries gets a hint for each later change.
+        // A local read is enough. If a new leader is still applying entries, each later change to a hook wakes this
+        // task again.
         match query_at_least(&app.replica, ListRunningHooks, Level::Local, None).await {
             Ok(hooks) => (running, is_stale) = (reconcile(&app, term, running, hooks), false),
             Err(error) => tracing::debug!(%error, "failed to list hooks, retrying"),

@@ -31,9 +31,11 @@ pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
         text = lines.summary + "\n" + &text;
     }
     match text.pop() {
-        None => Err(Problem::bad_request("there is no text in text, blocks or attachments")),
+        None => Err(Problem::bad_request(
+            "the message is empty: put its text in `text`, `blocks` or `attachments`",
+        )),
         Some(_) if text.len() > TEXT_BYTES_MAX => Err(Problem::too_large(format!(
-            "text, blocks and attachments may add up to at most {TEXT_BYTES_MAX} bytes of text"
+            "`text`, `blocks` and `attachments` may add up to at most {TEXT_BYTES_MAX} bytes of text"
         ))),
         Some(_) => Ok(text),
     }
@@ -64,8 +66,8 @@ fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
         .iter()
         .map(|byte| if *byte == b'+' { b' ' } else { *byte })
         .collect();
-    let payload =
-        percent::decode(&field).ok_or_else(|| Problem::bad_request("payload is not percent-encoded UTF-8"))?;
+    let payload = percent::decode(&field)
+        .ok_or_else(|| Problem::bad_request("the form field `payload` is not percent-encoded UTF-8"))?;
     Ok(Some(payload))
 }
 
@@ -94,8 +96,8 @@ fn string(value: JsonSlice<'_>) -> Option<String> {
 }
 
 struct Lines {
-    /// The `text` field. Next to blocks it is often just their summary for notifications, so it is cleared if a line
-    /// repeats it.
+    /// The payload's `text` field. If the payload also has `blocks`, this field often just summarises them for
+    /// notifications. So it is cleared if a line of the blocks repeats it.
     summary: String,
     /// The non-blank lines, each ending in a newline. Stops growing once it is too long for a message.
     all: String,
@@ -137,7 +139,7 @@ impl Lines {
             self.pair(text, " ", url);
             elements(own_fields).for_each(|field| self.text(field));
             self.pair(alt_text, " ", image_url);
-            // The canonical form limits the nesting depth, and with it this recursion.
+            // This recursion is bounded, because the conversion to canonical JSON limits the nesting depth.
             self.blocks(children);
         }
     }

@@ -26,8 +26,8 @@ impl Call {
     pub(crate) fn admin_intent(&self, params: &Params) -> Result<AdminIntent, Problem> {
         let headers = &self.parts.headers;
         headers::no_conditions(headers)?;
-        // Repeating the request gives the same membership, so the idempotency key is not needed. A malformed key is
-        // still reported as the caller's mistake.
+        // The idempotency key is not used, because repeating the request gives the same membership. It is parsed only
+        // to refuse a malformed key.
         headers::idempotency_key(headers)?;
         headers::check_read_headers(headers)?;
         Ok(AdminIntent {
@@ -121,7 +121,7 @@ impl Call {
         let changed = async {
             self.check_admin(intent, node).await?;
             self.check_redirect(intent).await?;
-            // A joining node repeats its request many times.
+            // A joining node repeats its request many times, so audit it only once, after it has succeeded.
             let is_repeated = told.0 == AuditAction::AddNode;
             if !is_repeated {
                 self.app

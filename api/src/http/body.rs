@@ -22,10 +22,11 @@ use crate::http::credentials;
 use crate::http::json::scan;
 use crate::http::problem::Problem;
 
-/// A small body that is incomplete after this time counts against its caller's share. The delay exists because many
-/// clients send head and body separately, and that alone must not cost a look-up of the caller.
+/// If a small body is still incomplete after this time, it counts against its caller's memory limit. Many clients send
+/// head and body separately, and the delay avoids looking up the caller for each such request.
 const UNCOUNTED_TIME_MAX: Duration = Duration::from_millis(50);
-/// A longer body also counts against its caller's share while the request waits for a lock or for other receipts.
+/// A body above this size also counts against its caller's memory limit while the request waits for a lock, or for its
+/// read receipt to be batched with others.
 pub(crate) const WAITING_BYTES_MIN: usize = 4 << 10;
 /// The memory that a connection with an open request needs, besides the request's own bytes.
 const CONNECTION_BYTES: usize = 32 << 10;
@@ -44,8 +45,8 @@ pub(crate) struct Streamed {
     pub(crate) declared_bytes: Option<u64>,
 }
 
-/// Reads the whole body. Its share of the budget grows with the bytes received, not with the declared length: declaring
-/// a length costs a client nothing and could lock others out.
+/// Reads the whole body. Memory is reserved from the budget as bytes arrive, not for the declared length. Otherwise a
+/// client could use up the budget just by declaring a large length.
 pub(crate) async fn read(
     body: &mut Body,
     declared_bytes: Option<u64>,
@@ -69,7 +70,8 @@ pub(crate) async fn read(
         let frame = match body.frame().now_or_never() {
             Some(frame) => frame,
             None => {
-                // Most bodies arrive with their headers, so a permit is taken only when there is a wait.
+                // Take a permit only if the body has to be waited for. Most bodies arrive with their headers and need
+                // none.
                 if place.is_none() {
                     place = Some(credentials::acquire_permit(app, Class::Body, headers).await?);
                 }
@@ -124,7 +126,7 @@ pub(crate) async fn read(
     Ok(Received { bytes, share })
 }
 
-/// Counts the memory of a waiting request with a small body against its caller's share. The received bytes count three
+/// Counts the memory of a waiting request with a small body against its caller's limit. The received bytes count three
 /// times, because they are also in the connection's read buffer and both buffers grow by doubling.
 pub(crate) async fn count_waiting(
     app: &Service,
@@ -160,10 +162,10 @@ pub(crate) async fn count_waiting(
     Ok(app.bodies.grow(&mut waiting.of_caller, bytes)?)
 }
 
-/// Returns the maximum length of the body in canonical form. Growth counts only up to a caller's quarter of the budget,
-/// so that it alone never causes the refusal of a body that fits.
+/// Returns the maximum length of the body after conversion to canonical JSON, which can make it longer. Growth is
+/// counted only up to one caller's limit (a quarter of the budget), so that growth alone never gets a body refused.
 pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
-    // A body grows by less than a factor of four, so this one stays small.
+    // Canonical JSON is less than four times as long as the original, so this body cannot exceed `LARGE_BYTES`.
     if body.len() <= LARGE_BYTES / 4 {
         return body.len();
     }
@@ -171,7 +173,8 @@ pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
     expanded.min(limits.bodies_bytes_max / 4).max(body.len())
 }
 
-/// Checks that a body arrives fast enough. The check runs when the reader is waiting for data at the end of a window.
+/// Checks that a body arrives fast enough: a minimum number of bytes in each time window. The check runs if the node is
+/// waiting for data when a window ends.
 pub(crate) struct Pace {
     deadline: Instant,
     window: Duration,
@@ -222,7 +225,8 @@ const DRAIN_BYTES_MAX: u64 = 16 << 20;
 const DRAIN_TIME_MAX: Duration = Duration::from_secs(2);
 
 pub(crate) async fn drain(mut body: Body, declared_bytes: Option<u64>, expects_continue: bool) {
-    // A client that waits for "100 Continue" has sent no body, and reading would ask for it.
+    // Do not drain if the client waits for "100 Continue". It has sent no body yet, and reading would tell it to send
+    // one.
     if expects_continue || declared_bytes.is_some_and(|bytes| bytes > DRAIN_BYTES_MAX) {
         return;
     }

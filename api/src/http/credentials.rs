@@ -105,8 +105,8 @@ pub(crate) async fn acquire_permit(service: &Service, class: Class, headers: &He
     Ok(service.acquire_permit(class, || claimed(service, headers)).await?)
 }
 
-/// Returns an empty share of the memory budget for a request or response body of this size. The caller is looked up
-/// only if the body is large.
+/// Returns an empty reservation in the memory budget, to be grown for a request or response body of this size. The
+/// caller is looked up only if the body is large.
 pub(crate) async fn share_for(service: &Service, headers: &HeaderMap, bytes: usize) -> Share {
     match bytes > LARGE_BYTES {
         true => Share::large(rate_key(service, headers).await),

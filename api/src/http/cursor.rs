@@ -37,7 +37,7 @@ pub(crate) fn decode_text(list: List, cursor: &str) -> Result<String, Problem> {
 }
 
 fn bad() -> Problem {
-    Problem::bad_request("the cursor is not valid for this list")
+    Problem::bad_request("the cursor is not valid for this list: use the next_cursor of the previous page")
 }
 
 /// Parses a decoded cursor of a list whose keys are numbers.

@@ -37,7 +37,7 @@ impl Served<'_> {
         let tag = format!("\"{}\"", self.tag);
         let caching = match self.link {
             Some(link) => format!("private, max-age={}", link.left_s()),
-            // The bytes never change, but access to them can be revoked.
+            // The file never changes, but access to it can be revoked, so the browser must revalidate each time.
             None => "private, no-cache".to_owned(),
         };
         let begun = |status| {

@@ -57,7 +57,8 @@ pub(crate) fn of(request: &Request<'_>) -> u128 {
             .as_bytes(),
     );
     part(request.body);
-    // Hashed only if present, so that requests without it have the same fingerprint in every version.
+    // Hash this condition only if it is present, so that requests without it have the same fingerprint in every
+    // version.
     match &if_match_any.0 {
         None => {}
         Some(IfMatchAny::Existing) => part(b"if-match *"),

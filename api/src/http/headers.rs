@@ -223,7 +223,7 @@ pub(crate) fn position(headers: &HeaderMap, name: &HeaderName) -> Result<Option<
         .map(|value| {
             value
                 .parse()
-                .map_err(|_| malformed(name, "a position returned by a node"))
+                .map_err(|_| malformed(name, "a position copied from an earlier response, such as 1.1.907"))
         })
         .transpose()
 }

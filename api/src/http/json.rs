@@ -38,8 +38,9 @@ pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
 
 /// Parses `text` as one JSON object, which may borrow from it. The error never quotes a value from the text.
 pub(crate) fn parse_object<'de, T: Deserialize<'de>>(text: &'de str) -> Result<T, String> {
-    // Tracking the path of an error allocates for each key, so small texts are first parsed without it. For a large
-    // text, that saving is not worth the risk of parsing twice.
+    // Tracking which field an error is in costs an allocation for each key. So a small text is first parsed without
+    // tracking, and parsed again only if that fails. A large text is always tracked, because parsing it twice would
+    // cost too much.
     if text.len() <= LARGE_BYTES
         && let Ok(OnlyObject(value)) = serde_json::from_str(text)
     {

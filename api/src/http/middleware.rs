@@ -83,7 +83,8 @@ where
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
     }
-    // A transaction takes several rate-limit tokens, so its handler supplies a newer verdict.
+    // A transaction takes several rate-limit tokens, so its handler returns a newer rate-limit result, which replaces
+    // the first one.
     attended.rate = response.extensions_mut().remove().or(attended.rate);
     attended.add_common_headers(&app, response.headers_mut());
     attended.record(&app, response.status().as_u16(), started.elapsed());
@@ -112,7 +113,8 @@ where
         RouteKind::Probe => Received::default(),
         RouteKind::Read => {
             if parts.version == Version::HTTP_2 {
-                // A read ignores its body, and the bytes received would otherwise stay in memory until the response.
+                // Drop the body of a read request. It is ignored, and its bytes would otherwise stay in memory until
+                // the response.
                 *body = Body::empty();
             }
             Received::default()
@@ -160,7 +162,8 @@ where
     answered
 }
 
-/// Authenticates the caller of a huge body before parsing it. For other bodies, the API reports a 400 before a 401.
+/// Authenticates the caller before a huge body is parsed. Smaller bodies are parsed first, because the API reports a
+/// 400 before a 401.
 async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
     let headers = &call.parts.headers;
     let needs_no_caller = match call.operation.rate {

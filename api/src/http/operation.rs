@@ -1,6 +1,6 @@
 //! Declares the contract of a route.
 //!
-//! Every route has an `Operation` (see `routes`). The middleware reads its rule, the handler reads its query
+//! Every route has an `Operation` (see `routes`). The middleware reads its `RouteKind`, the handler reads its query
 //! parameters, and `openapi` documents it for callers. The parts that all reads, all writes or all probes share are
 //! added here, so a declaration lists only what is specific to its route.
 
@@ -83,7 +83,7 @@ pub(crate) struct Operation {
     pub(crate) body: Option<SchemaOf>,
     pub(crate) responses: Vec<ResponseSpec>,
     pub(crate) errors: Vec<Kind>,
-    /// Whether the operation can be a step of a transaction.
+    /// Whether the operation may be used inside a transaction.
     pub(crate) allowed_in_transactions: bool,
 }
 
@@ -178,7 +178,8 @@ pub(crate) const WAIT_MS: Parameter = Parameter::optional(
     "How many milliseconds to wait if there is nothing to return yet.",
 );
 
-/// Returns the schema of a seq. It has no maximum, because all numbers past the end of a room are treated alike.
+/// Returns the schema of a seq (a message's number in its room). It has no maximum, because all numbers past the room's
+/// last message are treated alike.
 pub(crate) fn seq() -> Value {
     json!({"type": "integer", "minimum": 0, "examples": [17]})
 }
@@ -363,13 +364,13 @@ impl Operation {
         self
     }
 
-    /// Allows this write as a step of a transaction. Its handler must call `write` once and have no other side effects.
+    /// Allows this write inside a transaction. Its handler must call `write` once and have no other side effects.
     pub(crate) fn also_in_transactions(mut self) -> Self {
         self.allowed_in_transactions = true;
         self
     }
 
-    /// Adds query parameters to those that the rule implies.
+    /// Adds query parameters to those that every route of this kind accepts.
     pub(crate) fn query(mut self, parameters: &[Parameter]) -> Self {
         self.query.extend(parameters);
         self
@@ -389,13 +390,13 @@ impl Operation {
         self.query.iter().any(|own| own.name == parameter.name)
     }
 
-    /// Adds a request header to those that the rule implies.
+    /// Adds a request header to those that every route of this kind accepts.
     pub(crate) fn header(mut self, name: HeaderName) -> Self {
         self.headers.push(name);
         self
     }
 
-    /// Adds errors to those that the rule and the path imply.
+    /// Adds errors to those that follow from the route's kind and path.
     pub(crate) fn errors<K: Into<Kind> + Copy>(mut self, kinds: &[K]) -> Self {
         for kind in kinds {
             let kind = (*kind).into();
@@ -558,7 +559,7 @@ impl Operation {
         self.add_response(101, frames, &[])
     }
 
-    /// Adds a response with the given headers and the standard headers of the rule.
+    /// Adds a response with the given headers, plus the standard headers for this kind of route.
     fn add_response(mut self, status: u16, content: Content, headers: &[HeaderName]) -> Self {
         let of_the_log = [header::IF_MATCH, IDEMPOTENCY_KEY];
         let replayed =

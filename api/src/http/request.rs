@@ -42,7 +42,8 @@ pub(crate) struct Call {
     pub(crate) permit: Mutex<Option<Permit>>,
     /// Whether the handler runs on a blocking thread.
     pub(crate) offload: Arc<Offload>,
-    /// Set if the request is a step of a transaction. The transaction then proposes its command.
+    /// Set if the request is one operation of a transaction. The handler then passes its command to the transaction
+    /// instead of proposing it.
     pub(crate) step: Option<Step>,
 }
 
@@ -154,7 +155,7 @@ impl Call {
         let level = match params.get("level") {
             None | Some("linearizable") => Level::Linearizable,
             Some("local") => Level::Local,
-            Some(_) => return Err(Problem::bad_request("level must be linearizable or local")),
+            Some(_) => return Err(Problem::bad_request("`level` must be `linearizable` or `local`")),
         };
         headers::check_write_headers(&self.parts.headers)?;
         let min_position = headers::position(&self.parts.headers, &crate::http::header_names::X_MIN_POSITION)?;
@@ -283,8 +284,8 @@ impl WriteIntent {
         }
     }
 
-    /// Takes the idempotency key from an unauthenticated sign-up. The command is proposed as root, so the key is hashed
-    /// with the user name and prefixed to avoid colliding with root's own keys.
+    /// Adopts the idempotency key of `stranger`, an unauthenticated sign-up request. The command is proposed as root,
+    /// so the key is hashed with the user name and prefixed to avoid colliding with root's own keys.
     pub(crate) fn with_sign_up_key(self, stranger: &Self, name: &str) -> Self {
         let key = stranger.idempotency_key.as_ref();
         let idempotency_key = key.map(|key| format!("sign-up-{}", token::hex_digest(&[name, key])));

@@ -15,16 +15,18 @@ use crate::http::credentials;
 use crate::http::problem::Problem;
 
 /// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
-/// that was passed whole would sit uncounted in the connection's buffer.
+/// that was passed whole would sit in the connection's buffer without counting against the memory budget.
 const PIECE_BYTES: usize = 64 << 10;
-/// Shorter responses are not counted, because their headers take as much memory.
+/// The minimum size at which a response counts against the memory budget. A shorter one takes no more memory than its
+/// headers.
 const COUNTED_BYTES_MIN: u64 = 1 << 10;
 
-/// A response extension that marks the response as already counted.
+/// A response extension that marks the response as already counted against the memory budget.
 #[derive(Clone)]
 struct Counted;
 
-/// Returns the number of bytes of the response that are not counted yet. Streams count their own chunks.
+/// Returns the number of bytes of the response that do not count against the memory budget yet. Streams count their own
+/// chunks.
 pub(crate) fn uncounted_bytes(response: &Response) -> usize {
     match response.body().size_hint().exact() {
         Some(bytes) if bytes >= COUNTED_BYTES_MIN && response.extensions().get::<Counted>().is_none() => {
@@ -50,7 +52,8 @@ fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Res
     }
 }
 
-/// Attaches a share that was reserved in advance, for a response that must not be refused at this point.
+/// Attaches memory that was reserved from the budget in advance. Use it for a response that must not be refused at this
+/// point.
 pub(crate) fn attach_share(share: Share, bytes: u64, mut response: Response) -> Response {
     response.extensions_mut().insert(Counted);
     response.map(|body| {

@@ -24,7 +24,9 @@ impl MessagesToSend {
     pub(crate) fn one(post: impl Into<BatchPost>) -> Result<Self, Problem> {
         let message: BatchPost = post.into();
         if message.sender.is_some() || message.sent_at.is_some() {
-            return Err(Problem::bad_request("sender and sent_at are allowed only in a batch"));
+            return Err(Problem::bad_request(
+                "the fields `sender` and `sent_at` are allowed only in a batch",
+            ));
         }
         check_size(&message)?;
         Ok(Self {

@@ -79,7 +79,7 @@ impl Route {
     ) -> Result<Call, Problem> {
         let body = match (self.operation.rule, body) {
             (RouteKind::Write(BodyKind::Unused), Some(_)) => {
-                return Err(Problem::bad_request("this operation has no body"));
+                return Err(Problem::bad_request("this operation takes no body: omit `body`"));
             }
             (RouteKind::Write(BodyKind::Json | BodyKind::MergePatch), None) => {
                 return Err(Problem::bad_request("this operation needs a body"));
@@ -113,7 +113,7 @@ pub(crate) async fn begin(
     operation: TxnOperation,
 ) -> Result<(Command, PausedHandler), Problem> {
     let (method, path, body) = (operation.method.as_str(), &operation.path, operation.body);
-    // Compare the result with the input, because the parser would silently drop a fragment.
+    // Require the parsed path to equal the input, because the parser would silently drop a `#fragment`.
     let target = path
         .parse::<PathAndQuery>()
         .ok()
@@ -162,7 +162,7 @@ impl Step {
 }
 
 impl Call {
-    /// Fails with 400 if this call is a step of a transaction. `what` names the feature that is not allowed there.
+    /// Fails with 400 if this call is part of a transaction. `what` names the feature that is not allowed there.
     pub(crate) fn refuse_in_transaction(&self, what: &str) -> Result<(), Problem> {
         match self.step {
             Some(_) => Err(Problem::bad_request(format!("{what} is not allowed in a transaction"))),
@@ -172,5 +172,8 @@ impl Call {
 }
 
 fn internal_error() -> Problem {
-    Problem::internal("an operation of a transaction did not write exactly once", false)
+    Problem::internal(
+        "an operation of the transaction did not produce exactly one write: this is a bug",
+        false,
+    )
 }

@@ -127,7 +127,8 @@ impl Writer {
             .into_iter()
             .map(|parameter| {
                 let mut key = key_of(&parameter);
-                // A later operation may use the same name with another meaning, as search does with `before`.
+                // Two operations may use the same parameter name with different meanings, as search does with `before`.
+                // The later operation then gets its own key.
                 if parameter["in"] != "header" && self.parameters.get(&key).is_some_and(|first| *first != parameter) {
                     key = format!("{key}-of-{}", operation.id);
                 }

@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use crate::http::operation::SchemaOf;
 use crate::http::problem::{KindExt, Written};
 
-/// Marks a merge patch, where null has a meaning.
+/// The schema extension that marks a merge patch. In a merge patch, null is allowed and removes a value.
 const MERGE_PATCH: &str = "x-merge-patch";
 
 /// Collects request and response schemas separately, because a field may be optional in only one of the two.

@@ -157,7 +157,7 @@ impl<'a> PageBody<'a> {
 }
 
 impl PageSink for PageBody<'_> {
-    /// Counts one row for the message and two for each extra field.
+    /// Returns how many database rows each message counts as: one for the message itself, and two for each extra field.
     fn rows_per_message(&self) -> u32 {
         u32::try_from(1 + 2 * self.extras.len()).expect("there are only a few extras")
     }

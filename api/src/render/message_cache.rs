@@ -58,7 +58,8 @@ pub(crate) struct MessageCache {
 struct Shard {
     rooms: Cache<RoomId, RoomValidity, ByteWeighter>,
     messages: Cache<(RoomId, u64), CachedMessage, ByteWeighter>,
-    /// The last generation number assigned to a [`RoomValidity`].
+    /// The last generation number assigned to a [`RoomValidity`]. A room starts a new generation whenever its cached
+    /// messages become invalid.
     last_generation: u64,
     /// The size of this shard as last reported to the metrics.
     bytes_reported: u64,
@@ -83,9 +84,10 @@ impl Default for Shard {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct RoomValidity {
     epoch: Epoch,
-    /// The revision up to which no message in the room has been edited since this generation began.
+    /// The revision up to which the room's cached messages are known to be unedited.
     revision: Revision,
-    /// The generation number. Cached messages with another number are invalid. Numbers are never reused.
+    /// The room's current generation number. Messages that were cached under another number are invalid. Numbers are
+    /// never reused.
     generation: u64,
 }
 
@@ -138,8 +140,8 @@ impl MessageCache {
         Ok(())
     }
 
-    /// Returns the generation number under which this page may read and fill the cache, or `None` if it must bypass the
-    /// cache.
+    /// Returns the room's generation number, with which this page of history may read and fill the cache. Returns
+    /// `None` if the page must bypass the cache.
     fn generation_for(&self, page: &StoredPage<'_>) -> Result<Option<u64>, Fatal> {
         let (room, (epoch, revision)) = (page.room(), page.state());
         let known = self.shard(room).validity(room, epoch);
@@ -154,13 +156,15 @@ impl MessageCache {
         let mut shard = self.shard(room);
         let now = shard.validity(room, epoch);
         let number = match (known, now) {
-            // The generation is unchanged, so other readers have not found an edit in the meantime either.
+            // This reader found no edit. Other readers found none in the meantime either, or the generation would have
+            // changed. So the cached messages stay valid.
             (Some(known), Some(now)) if !is_edited && known.generation == now.generation => now.generation,
             _ if is_edited && known == now => {
                 shard.last_generation += 1;
                 shard.last_generation
             }
-            // Another reader has changed the entry in the meantime, possibly from a later state.
+            // Another reader has changed the room's cache entry in the meantime, possibly from a later state. So bypass
+            // the cache.
             _ => return Ok(None),
         };
         let revision = now.map_or(revision, |now| now.revision.max(revision));

@@ -27,7 +27,7 @@ const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 #[derive(Debug)]
 pub(crate) struct Activity {
-    /// Held for a few instructions, never across an await.
+    /// This mutex is held only briefly, never across an await.
     state: Mutex<State>,
     /// Notified when the last active request ends.
     became_idle: Notify,

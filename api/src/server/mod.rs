@@ -45,9 +45,9 @@ const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(50);
 const HTTP2_STREAMS_MAX: u32 = 256;
 /// The HTTP/2 flow-control windows: how many unread body bytes a peer may send per request and per connection.
 ///
-/// Bodies are read as they arrive, so these bytes are buffered only briefly. 256 KiB on each of 16,000 connections
-/// would be 4 GiB, but that takes as many requests in progress, and their limit is lower. With a round trip of 300 ms,
-/// a 4 MiB body still arrives in 10 s of the allowed 20 s.
+/// Bodies are read as they arrive, so these bytes are buffered only briefly. In theory, 256 KiB on each of 16,000
+/// connections would be 4 GiB. That would need 16,000 requests in progress, which the concurrency limits do not allow.
+/// With a round trip of 300 ms, a 4 MiB body still arrives in 10 s of the allowed 20 s.
 const HTTP2_STREAM_WINDOW: u32 = 128 << 10;
 const HTTP2_CONNECTION_WINDOW: u32 = 256 << 10;
 /// The maximum number of bytes of one response that h2 buffers for the peer. The rest counts against the response
@@ -320,7 +320,7 @@ impl Upgrade {
 
 /// Waits until the connection has been idle, or a request's headers incomplete, for too long. Returns the reason.
 async fn wait_for_timeout(activity: &Activity, limits: &Limits) -> &'static str {
-    // A deadline that is set between two checks is noticed at most this late.
+    // The polling interval. A new deadline does not wake this loop, so it may be noticed this much later.
     let look = limits.header_read_timeout / 4;
     loop {
         let now = Instant::now();

@@ -1,5 +1,6 @@
-//! Tracks a wait for a lock on the node that received the request. The wait itself is replicated, and the leader ends
-//! it. This module watches for the outcome, and abandons the wait if the client disconnects.
+//! Tracks a request that is queued for a lock (a "wait"), on the node that received the request. The lock's queue is
+//! replicated, and the leader ends each wait. This module watches for the outcome. If the client disconnects, it
+//! abandons the wait, which removes the request from the queue.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,31 +15,32 @@ use crate::app::App;
 use crate::http::request::Call;
 use crate::streams::feed;
 
-/// The delay before retrying a failed read or write of a wait.
+/// The delay before retrying a failed read or write for a queued lock request.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// How long the node keeps trying to abandon a wait. A new leader is normally elected much sooner. If all attempts
-/// fail, the wait ends at its deadline, and a lock granted in the meantime expires after its ttl.
+/// How long the node keeps trying to remove an abandoned request from a lock's queue. A new leader is normally elected
+/// much sooner. If all attempts fail, the request stays queued until its deadline, and a lock granted in the meantime
+/// expires after its ttl.
 const ABANDON_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time-out of a single attempt to abandon a wait.
+/// The time-out of a single attempt to remove an abandoned request from a lock's queue.
 const ABANDON_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The delay before abandoning a wait whose outcome was reported as unknown, if the request has an idempotency key. A
-/// retry with that key within this time takes over the wait.
+/// How long a request with an idempotency key stays in the lock's queue after its outcome was reported as unknown. A
+/// retry with that key within this time takes over its place in the queue.
 const KEY_GRACE: Duration = Duration::from_secs(2);
 
 /// How long after its deadline a forwarded request may still reach the log, for example because it was delayed in a
 /// buffer. A leader that stalls for longer than this loses its leadership.
 const IN_TRANSIT_MAX: Duration = Duration::from_secs(2);
 
-/// A request for a lock on this node. If it is dropped before the client has a response, because the connection closed,
-/// the wait is abandoned. This never affects a retry: a wait that was requested again with the same idempotency key
-/// cannot be abandoned.
+/// A request for a lock on this node. If the connection closes before the client has a response, dropping this value
+/// removes the request from the lock's queue. This never affects a retry: a request that was repeated with the same
+/// idempotency key is not removed.
 pub(crate) struct Waiter {
     app: Arc<App>,
     lock: String,
     id: WaiterId,
     request_id: String,
     has_key: bool,
-    /// The revision at which the wait began, once it is known.
+    /// The revision at which the request joined the lock's queue, once it is known.
     since: Option<Revision>,
     /// The time until which the request may still reach the log.
     in_transit_until: Instant,
@@ -64,18 +66,18 @@ impl Waiter {
         self.id
     }
 
-    /// Records the revision at which the wait began.
+    /// Records the revision at which the request joined the lock's queue.
     pub(crate) fn set_since(&mut self, since: Revision) {
         self.since = Some(since);
     }
 
-    /// Records that the client gets a definite response, so the wait need not be abandoned.
+    /// Records that the client gets a definite response, so dropping this value does not cancel the lock request.
     pub(crate) fn answered(mut self) {
         self.is_waiting = false;
     }
 
-    /// Records that the client is told that the outcome is unknown. Abandons the wait, after a grace period if the
-    /// request has an idempotency key.
+    /// Records that the client is told that the outcome is unknown. Removes the request from the lock's queue, after a
+    /// grace period if it has an idempotency key.
     pub(crate) fn outcome_unknown(mut self) {
         self.is_waiting = false;
         self.abandon_after(if self.has_key { KEY_GRACE } else { Duration::ZERO });
@@ -83,8 +85,8 @@ impl Waiter {
 
     /// Records that the client is told that the node is shutting down.
     ///
-    /// With an idempotency key, the client can continue on another node and keep its place in the queue, so the wait is
-    /// not abandoned. The leader eventually drops the remaining waiters of a node that is gone.
+    /// A request with an idempotency key stays in the lock's queue, so that the client can continue on another node and
+    /// keep its place. The leader eventually drops the remaining waiters of a node that is gone.
     pub(crate) fn node_shutting_down(mut self) {
         self.is_waiting = false;
         if !self.has_key {
@@ -92,8 +94,8 @@ impl Waiter {
         }
     }
 
-    /// Abandons the wait after `grace`, in a separate task. Each request spawns at most one, and it ends within
-    /// seconds.
+    /// Removes the request from the lock's queue after `grace`, in a separate task. Each request spawns at most one
+    /// such task, which ends within seconds.
     fn abandon_after(&self, grace: Duration) {
         // If there is no runtime, the process is exiting.
         let Ok(runtime) = tokio::runtime::Handle::try_current() else {
@@ -113,7 +115,7 @@ impl Waiter {
             .into(),
         };
         // A request that is not known to be in the log may still arrive there later, over another connection. In that
-        // case abandon it a second time, once it can no longer be in transit.
+        // case, send the abandon command a second time, once the request can no longer be in transit.
         let again_at = self.since.is_none().then_some(self.in_transit_until);
         let app = Arc::clone(&self.app);
         runtime.spawn(async move {
@@ -137,8 +139,8 @@ impl Drop for Waiter {
     }
 }
 
-/// Proposes the abandon command until it succeeds or times out. Retrying is safe, because abandoning a wait twice, or
-/// one that never existed, changes nothing.
+/// Proposes the command that removes a request from a lock's queue, until it succeeds or times out. Retrying is safe,
+/// because removing a request twice, or one that was never queued, changes nothing.
 async fn abandon(app: &App, envelope: Envelope) {
     let until = Instant::now() + ABANDON_TIMEOUT;
     loop {
@@ -149,7 +151,7 @@ async fn abandon(app: &App, envelope: Envelope) {
         let proposed = app.replica.write(envelope.clone(), options);
         let error = match tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed).await {
             Ok(Ok(_)) => return,
-            // The leader drops the waiters of a node that is gone.
+            // Stop retrying. Once this node is gone, the leader removes its requests from the lock queues.
             Ok(Err(ReplicaError::ShuttingDown)) => return,
             Ok(Err(error)) => error.to_string(),
             Err(_) => "timed out".to_owned(),
@@ -163,7 +165,7 @@ async fn abandon(app: &App, envelope: Envelope) {
     }
 }
 
-/// How a wait ended.
+/// How waiting for a lock ended.
 pub(crate) enum WaitEnd {
     Decided {
         wait: WaitOutcome,
@@ -186,7 +188,7 @@ pub(crate) enum WaitOutcome {
     NotGranted,
 }
 
-/// Watches a wait until it ends. The wait must exist in the state at `position`.
+/// Waits until a queued lock request has an outcome. The request must be in the lock's queue at `position`.
 pub(crate) async fn wait_for_outcome(
     app: &Arc<App>,
     caller: &Caller,
@@ -199,12 +201,13 @@ pub(crate) async fn wait_for_outcome(
     let mut revoked = session_ended(app, caller);
     let mut hints = app.replica.watch(Topic::Lock(lock));
     loop {
-        // Reset the hint before the query. The query sees earlier changes, and later changes wake this task.
+        // Clear the change notification before the query. The query sees earlier changes, and later changes wake this
+        // task, so none is missed.
         hints.mark_unchanged();
         let options = ReadOptions {
             deadline: deadline.min(Instant::now() + app.limits.request_timeout),
-            // A wait is granted or dropped by a single log entry, so a local read is enough once this node's state
-            // contains the wait.
+            // A single log entry grants or drops a queued lock request. So a local read is enough, once this node's
+            // state contains the request.
             level: Level::Local,
             min_position: Some(position),
         };

@@ -1,5 +1,6 @@
-//! Watches an object of which only the current state matters: a lock, an election or a service. Nothing is queued. The
-//! state is read again after each change hint, so a reader may miss intermediate states, but never the latest.
+//! Watches an object of which only the current state matters: a lock, an election or a service. Changes are not queued.
+//! The state is read again whenever it may have changed, so a reader may miss intermediate states, but never the
+//! latest.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -53,7 +54,8 @@ impl Watch {
         }
     }
 
-    /// Waits for a hint, the time `until`, or the end. Must not be called again after [`WakeReason::End`].
+    /// Waits until the topic may have changed, the time `until` is reached, the node shuts down or the session ends.
+    /// Must not be called again after [`WakeReason::End`].
     pub(crate) async fn wait(&mut self, until: Instant) -> WakeReason {
         tokio::select! {
             biased;
@@ -134,8 +136,8 @@ impl<Q: TypedQuery + Clone> WatchStream<Q> {
             };
             let level = match woken {
                 WakeReason::Hint => Level::Local,
-                // A keep-alive confirms that the last event is still current, so read at the client's level. A
-                // partitioned node then sends nothing.
+                // A keep-alive tells the client that the last event is still current, so read at the consistency level
+                // that the client requested. If that is linearizable, a partitioned node sends no keep-alive.
                 WakeReason::Time => self.level,
                 WakeReason::End => return Err(End::Silent),
             };

@@ -13,7 +13,8 @@ use xxhash_rust::xxh3::xxh3_128;
 
 /// The prefix of the user-data keys that hold these records.
 const KEY_PREFIX: &str = "newest-backup-";
-/// If a backup's time is more than this many seconds after the node first saw it, the time came from a wrong clock.
+/// The tolerance for backup times in the future, in seconds. If a backup's time is further than this beyond the moment
+/// when this node first saw the backup, the time came from a wrong clock.
 const AHEAD_S_MAX: i64 = 300;
 
 /// The newest complete backup at a destination, and the interval at which that destination should get backups.
@@ -106,7 +107,8 @@ impl BackupGauges {
             let Ok(taken_s) = newest.taken_at.parse().map(Timestamp::as_second) else {
                 continue;
             };
-            // A time in the future would silence the alert about missing backups until then.
+            // If the backup's time is in the future, use the time when this node first saw the backup instead. A future
+            // time would silence the alert about missing backups until then.
             let seen_s = wall.as_second().saturating_sub_unsigned((now - *seen).as_secs());
             let taken_s = if taken_s > seen_s + AHEAD_S_MAX {
                 seen_s

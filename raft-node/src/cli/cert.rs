@@ -101,8 +101,8 @@ impl Cert {
         let needs_authority = self.renew || self.add_authority || self.retire_authority;
         if needs_authority && !authority::exists(&self.dir) {
             return Err(Failure::not_found(format!(
-                "there is no authority in {}, and the cluster would not trust a new one: set --dir to the directory \
-                 with the cluster's ca.crt and ca.key",
+                "there is no authority (CA) in {}, and the cluster would not trust a new one: set --dir to the \
+                 directory with the cluster's ca.crt and ca.key",
                 self.dir.display()
             )));
         }
@@ -147,8 +147,8 @@ impl Cert {
         if is_new {
             if let Some(file) = authority::node_certificates(&dir).unwrap_or_default().first() {
                 return Err(Failure::conflict(format!(
-                    "{} exists without its authority, and its node would not trust a new one: set --dir to the \
-                     directory with the cluster's ca.crt and ca.key",
+                    "{} exists, but its certificate authority (CA) is not in that directory, and the node would not \
+                     trust a new CA: set --dir to the directory with the cluster's ca.crt and ca.key",
                     file.display()
                 )));
             }

@@ -229,7 +229,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Node(node) => {
             if global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
-                    "node commands are safe to repeat unchanged: omit --idempotency-key".into(),
+                    "`quorate node` commands are already safe to repeat: omit --idempotency-key".into(),
                 ));
             }
             let timeout = global.timeout;

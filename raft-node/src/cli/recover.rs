@@ -110,7 +110,7 @@ impl Recover {
         };
         if let Some(into) = &self.into {
             if !self.accept_data_loss {
-                // The refusal matters more than a report that could not be printed.
+                // Ignore a failure to print the report, because the usage error below is more important.
                 let _ = output.value(&report, || text(&report));
                 return Err(Failure::Usage(
                     "nothing was changed. To accept the possible data loss, add --accept-data-loss".into(),
@@ -118,7 +118,8 @@ impl Recover {
             }
             if startable >= best.quorum() && best.voters.len() > 1 {
                 return Err(Failure::conflict(format!(
-                    "{startable} of {} nodes are left, which is a majority: start them, and nothing is lost",
+                    "recovery is not needed: {startable} of {} nodes are left, which is a majority: start them, and \
+                     nothing is lost",
                     best.voters.len()
                 )));
             }
@@ -136,7 +137,8 @@ impl Recover {
             });
         }
         let printed = output.value(&report, || text(&report));
-        // Damage that was reported beforehand is part of the accepted loss. Any other damage is an error.
+        // Fail if part of the log could not be applied, unless that damage was known before the recovery began. Known
+        // damage is covered by `--accept-data-loss`.
         match &report.recovered {
             Some(RecoveryResult {
                 into,
@@ -197,7 +199,8 @@ fn data_loss_warnings(best: &Survivor, left: usize) -> Vec<String> {
         |time| format!("entry {}, written at {time}", format_log_id(best.last)),
     );
     if voters > 1 && !is_refused(best) {
-        // The others may be on machines that this command cannot see.
+        // Give this advice even if few nodes were found here, because the other nodes may be on machines that this
+        // command cannot see.
         unknown.push(format!(
             "if {quorum} of the nodes {:?} can still start with their data directories, start them instead: then nothing is lost",
             best.voters

@@ -98,7 +98,7 @@ impl<S: StateStore> NodeCore<S> {
             let answers = self.node_id_at(&moved.client_url).await;
             if answers != Some(id) {
                 return Err(AdminRefusal::AlreadyExists(format!(
-                    "node {other} is a member at {}, and node {id} does not answer there",
+                    "the client URL {} is recorded for node {other}, and node {id} does not answer there",
                     moved.client_url
                 )));
             }

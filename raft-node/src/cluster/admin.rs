@@ -19,7 +19,8 @@ use crate::peers::frame::{Reply, Request};
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The time-out for reporting this node's new addresses to the leader.
 const REPORT_ADDRESS_TIMEOUT: Duration = Duration::from_secs(2);
-/// Round trips added to that time-out, because the leader dials the new address before it accepts it.
+/// The number of network round trips that are added to `REPORT_ADDRESS_TIMEOUT`. The leader dials the new address
+/// before accepting it.
 const REPORT_ADDRESS_ROUND_TRIPS: u32 = 10;
 
 impl<S: StateStore> NodeCore<S> {
@@ -75,7 +76,9 @@ impl<S: StateStore> NodeCore<S> {
             Ok(Reply::Admin(outcome)) => outcome,
             Ok(other) => Err(AdminRefusal::Unknown(format!("unexpected reply {other:?}"))),
             Err(CallError::NotSent(_) | CallError::Closed) => Err(AdminRefusal::NotLeader),
-            Err(error) => Err(AdminRefusal::Unknown(format!("asked node {leader}: {error}"))),
+            Err(error) => Err(AdminRefusal::Unknown(format!(
+                "the request was forwarded to the leader, node {leader}, but failed: {error}"
+            ))),
         }
     }
 

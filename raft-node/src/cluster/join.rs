@@ -62,7 +62,7 @@ pub(crate) async fn join_as<S: StateStore>(
         .raft
         .is_initialized()
         .await
-        .context("failed to ask the Raft core")?
+        .context("failed to ask the Raft core whether the cluster is initialised")?
     {
         return Ok(());
     }
@@ -140,7 +140,8 @@ async fn request_join<S: StateStore>(
     }
     match core.book.cluster_id() {
         Some(known) if known != cluster.cluster_id => bail!(
-            "this node's directory belongs to cluster {known}, and --join leads to cluster {}",
+            "this node's directory belongs to cluster {known}, but the nodes in --join belong to cluster {}: \
+             correct --join, or use an empty data directory",
             cluster.cluster_id
         ),
         Some(_) => {}
@@ -181,7 +182,8 @@ async fn request_join<S: StateStore>(
         // Retrying would not help: for example, a removed id stays removed.
         Err(error) if matches!(error.code(), Some("invalid" | "forbidden")) => {
             let reason = format!("the cluster refuses to add this node: {error}");
-            // The error code does not say whether the id is the cause, but a handshake does.
+            // The error code does not say whether this node's id is the reason for the refusal. A handshake with the
+            // members reveals that.
             match try_join_all(members.iter().map(|member| handshake_with(core, member))).await {
                 Err(IdRefused(_)) => Err(IdRefused(reason).into()),
                 Ok(_) => bail!(reason),

@@ -38,8 +38,8 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Returns the highest term that this node knows.
     pub(crate) fn term(&self) -> u64 {
-        // This is a separate function so that the borrow ends here. A second borrow during this one would deadlock if
-        // the Raft core is waiting to write.
+        // This is a separate function so that the borrow of the watch channel ends here. A second borrow during this
+        // one would deadlock if the Raft core is waiting to write to the channel.
         self.server.borrow_watched().vote.leader_id.term
     }
 
@@ -95,7 +95,7 @@ impl<S: StateStore> NodeCore<S> {
             Some(to) => to,
             None => self
                 .best_successor()
-                .ok_or_else(|| AdminRefusal::Conflict("there is no other voter".to_owned()))?,
+                .ok_or_else(|| AdminRefusal::Conflict("there is no other voter to hand leadership to".to_owned()))?,
         };
         let is_voter = self.raft.voter_ids().any(|id| id == to);
         if !is_voter {
@@ -123,7 +123,7 @@ impl<S: StateStore> NodeCore<S> {
         match tokio::time::timeout(TRANSFER_TIMEOUT, taken_over).await {
             Ok(leader) if leader == to => Ok(leader),
             Ok(leader) => Err(AdminRefusal::Conflict(format!(
-                "node {leader} was elected while leadership was handed to node {to}"
+                "leadership was to go to node {to}, but node {leader} was elected instead"
             ))),
             Err(_) => Err(AdminRefusal::Conflict(format!(
                 "node {to} has not taken leadership over in time"
@@ -149,7 +149,8 @@ impl<S: StateStore> NodeCore<S> {
         let metrics = metrics.borrow_watched();
         let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
         let replication = metrics.replication.iter().flatten();
-        // A voter that has stopped answering may have the whole log and still be dead.
+        // Prefer voters that answered recently, because a voter that has stopped answering may have the whole log and
+        // still be dead.
         let heard = |id: &u64| {
             let answered = metrics
                 .heartbeat

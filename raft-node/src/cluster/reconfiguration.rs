@@ -126,7 +126,11 @@ impl<S: StateStore> NodeCore<S> {
         match timeout(COMMIT_TIMEOUT, known).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(reason)) => Err(AdminRefusal::NotReady(reason)),
-            Err(_) => Err(AdminRefusal::NotReady("no majority confirmed the leader".to_owned())),
+            Err(_) => Err(AdminRefusal::NotReady(
+                "no majority confirmed the leader in time: check that most nodes are running and can reach each \
+             other"
+                    .to_owned(),
+            )),
         }
     }
 
@@ -141,7 +145,8 @@ impl<S: StateStore> NodeCore<S> {
         let _turn = self.changes.membership_lock.lock().await;
         let pending = self.changes.progress().pending.clone();
         if let Some(mut pending) = pending {
-            // A joining node sends this request itself, possibly before the operator says which node it replaces.
+            // A joining node asks to be added by itself, without `replaces`. The operator's request may arrive later,
+            // so add its `replaces` to the pending change.
             if pending.node == node && pending.replaces.is_none() && replaces.is_some() {
                 let standing = self.stable_membership()?;
                 self.check_replaced(&standing, id, replaces).await?;
@@ -167,7 +172,7 @@ impl<S: StateStore> NodeCore<S> {
         if let Some(known) = known {
             if (&known.client_url, &known.peer_addr) != (&node.client_url, &node.peer_addr) {
                 return Err(AdminRefusal::AlreadyExists(format!(
-                    "node {id} is a member at {} and {}",
+                    "node {id} is a member at {} and {} already, which are not the addresses in this request",
                     known.client_url, known.peer_addr
                 )));
             }
@@ -205,7 +210,7 @@ impl<S: StateStore> NodeCore<S> {
             let same = member.client_url == node.client_url || member.peer_addr == node.peer_addr;
             if same && Some(*other) != replaces {
                 return Err(AdminRefusal::AlreadyExists(format!(
-                    "node {other} is a member at {} and {}",
+                    "an address is already in use: node {other} is a member at {} and {}",
                     member.client_url, member.peer_addr
                 )));
             }
@@ -249,9 +254,9 @@ impl<S: StateStore> NodeCore<S> {
         allowed.map_err(AdminRefusal::Conflict)
     }
 
-    /// Repeats [`check_quorum_with`] until it passes or a lease has elapsed. Only answers to requests sent after this
-    /// call count, so a node that has just died does not count as alive. The waiting keeps a node that a new leader has
-    /// not contacted yet from counting as dead.
+    /// Repeats [`check_quorum_with`] until it passes or the duration of a leader lease has elapsed. Only answers to
+    /// requests sent after this call count, so a node that has just died does not count as alive. Repeating the check
+    /// gives a new leader time to contact each node before counting it as dead.
     async fn await_live_quorum(
         &self,
         standing: &MemberSet,
@@ -271,7 +276,7 @@ impl<S: StateStore> NodeCore<S> {
 
     pub(crate) async fn remove_node_as_leader(&self, id: u64) -> Result<AdminReply, AdminRefusal> {
         self.catch_up_as_leader().await?;
-        // Wait for any attempt to make the node a learner, because such an attempt cannot be cancelled.
+        // Take the lock first. This waits for a running attempt to make the node a learner, which cannot be cancelled.
         let _turn = self.changes.membership_lock.lock().await;
         let pending = {
             let mut shown = self.changes.progress();

@@ -1,6 +1,6 @@
-//! Twice a second, every node asks every other member for a report: its clock, its last applied entry, and the progress
-//! that the members have confirmed. From these, a node learns whether its clock is wrong, it is behind, or its data has
-//! gone back in time.
+//! Twice a second, every node asks every other member for a report: its clock, its last applied entry, and the votes
+//! and log entries that the members have confirmed as synced. From the reports, a node learns whether its clock is
+//! wrong, whether it lags behind, or whether it has lost data that it had confirmed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -36,7 +36,7 @@ pub(crate) struct Reports {
 struct PeerReports {
     /// The peers whose reply to the last request said that they are behind, with the reason.
     behind: BTreeMap<u64, String>,
-    /// The peers that announced that they are refused, with the reason and the time.
+    /// The peers that announced that they are barred from the cluster, with the reason and the time.
     refused: BTreeMap<u64, (String, Instant)>,
     /// The newest entry that any peer has applied.
     newest: Option<LogId>,
@@ -57,7 +57,7 @@ impl Reports {
             .then(|| format!("it is behind: it has applied {index} of {newest} committed entries"))
     }
 
-    /// Returns why this peer is refused or behind, according to its own messages.
+    /// Returns why this peer is barred from the cluster or lags behind, according to its own messages.
     pub(crate) fn problem(&self, peer: u64) -> Option<String> {
         let known = self.known();
         match known.refused.get(&peer) {
@@ -66,7 +66,7 @@ impl Reports {
         }
     }
 
-    /// Returns the peers that are refused, with the reason.
+    /// Returns the peers that are barred from the cluster, with the reason.
     pub(crate) fn refused(&self) -> BTreeMap<u64, String> {
         let known = self.known();
         let reasons = known.refused.iter().map(|(id, (reason, _))| (*id, reason.clone()));
@@ -83,8 +83,9 @@ impl Reports {
         known.behind.remove(&peer);
         let Some(report) = report else { return };
         known.behind.extend(report.behind.clone().map(|why| (peer, why)));
-        // A refused node sends no reports. So a later report means that a clone was refused, or that the right
-        // directory is back.
+        // Forget that the peer was barred from the cluster if it answers a later request, because a barred node sends
+        // no reports. Either the barred process was a clone of the node, or the correct data directory has been put
+        // back.
         known.refused.retain(|id, (_, at)| *id != peer || *at >= asked);
         known.newest = known.newest.max(report.applied);
         if known.awaited.is_none_or(|(entry, _)| Some(entry) <= applied) {
@@ -116,9 +117,10 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Handles a peer's notice that it is refused and is exiting.
+    /// Handles a peer's notice that it is barred from the cluster and is exiting.
     pub(crate) fn peer_is_refused(&self, peer: u64, reason: String) {
-        tracing::error!(peer, %reason, "a node is refused and exits; replace it, unless it is a clone of a live node");
+        tracing::error!(peer, %reason, "a node is refused by the cluster and is exiting; replace it, unless it is a clone of a live \
+         node");
         if self.book.known_store(peer).is_some() {
             self.reports.set_refused(peer, reason);
         }

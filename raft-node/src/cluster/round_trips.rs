@@ -13,7 +13,7 @@ use crate::config::{Config, ROUND_TRIP_MS_MAX, Timers};
 const SAMPLES_MAX: usize = 5;
 /// The minimum number of measurements for giving advice.
 const SAMPLES_MIN: usize = 3;
-/// The advised round trip is the next multiple of this above the measured one.
+/// The round trip that the warning advises to configure is the measured one, rounded up to the next multiple of this.
 const STEP_MS: u64 = 10;
 
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub struct RoundTrips {
 #[derive(Debug, Default)]
 struct Recent {
     by_peer: BTreeMap<u64, VecDeque<Duration>>,
-    /// The longest round trip that has been advised so far.
+    /// The longest round trip that a warning has advised to configure so far.
     advised_ms: u64,
 }
 

@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::tasks::start_blocking;
 
-/// The number of recent marks whose hashes are kept. It is more than one, because comparisons may overlap.
+/// The number of recent state hashes that are kept. It is more than one, because comparisons between nodes may overlap.
 const KEPT_MAX: usize = 4;
 
 pub type HashResult = Result<StateHash, String>;
@@ -25,7 +25,8 @@ pub struct StateHash {
     pub hash: u128,
 }
 
-/// The hash of each mark, by log index. A value is `None` until the hash is ready.
+/// The state hash at each mark (an entry at which all nodes hash their states), by log index. A value is `None` until
+/// the hash is ready.
 type Slots = BTreeMap<u64, watch::Receiver<Option<HashResult>>>;
 
 #[derive(Clone)]
@@ -46,8 +47,9 @@ impl Default for StateHashes {
 }
 
 impl StateHashes {
-    /// Enables hashing, once the node has started. Marks that are replayed at startup after a crash are skipped: their
-    /// hashes are not needed, and a pass over the whole state for each would delay later entries.
+    /// Enables hashing, once the node has started. Before that, marks (entries that request a hash) are skipped. They
+    /// are only being replayed after a crash, so their hashes are not needed, and a pass over the whole state for each
+    /// would delay later entries.
     pub fn open(&self) {
         self.open.store(true, Ordering::Release);
     }
@@ -65,9 +67,12 @@ impl StateHashes {
                 slots.pop_first();
             }
         });
-        // A node that is catching up applies many marks at once. Only the first is worth hashing.
+        // Compute only one hash at a time. A node that is catching up may apply many entries that request a hash at
+        // once, and only the first is worth hashing.
         let Ok(turn) = self.permit.clone().try_acquire_owned() else {
-            tx.send_replace(Some(Err("this node was busy with another hash".to_owned())));
+            tx.send_replace(Some(Err(
+                "this node was still computing the state hash for another comparison".to_owned(),
+            )));
             return;
         };
         // The snapshot exists when this call returns, so later writes cannot change the hash.
@@ -96,7 +101,7 @@ impl StateHashes {
             slots
                 .get(&index)
                 .cloned()
-                .ok_or("the node has no hash of that entry any more")?
+                .ok_or("the node no longer has its state hash for that log entry")?
         };
         let ready = slot.wait_for(Option::is_some).await.map_err(stopped)?;
         ready.clone().expect("wait_for has seen a result")

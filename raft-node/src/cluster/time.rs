@@ -86,8 +86,9 @@ impl ClusterTime {
         }
     }
 
-    /// Returns the median of all clocks. Of two middle values it takes the earlier one: a stamp that is too late hides
-    /// all later messages of its room from `?at=`, while one that is too early misplaces only its own message.
+    /// Returns the median of all members' clocks. Of two middle values it takes the earlier one, because an early
+    /// timestamp does less harm. A timestamp that is too late hides all later messages of its room from look-ups by
+    /// time (`?at=`), while one that is too early misplaces only its own message.
     fn median_ms(&self, own: u64) -> u64 {
         let known = self.readings();
         let since_ms = |at: &Instant| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX);

@@ -23,8 +23,8 @@ const MARGIN: Duration = Duration::from_millis(200);
 const PERIODIC_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl<S: StateStore> NodeCore<S> {
-    /// Writes a mark to the log, and asks every member for the hash of its state at that mark. Only the leader can do
-    /// this.
+    /// Writes a mark (an entry without commands) to the log, and asks every member for the hash of its state at that
+    /// entry. Only the leader can do this.
     pub(crate) async fn verify_as_leader(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
@@ -33,7 +33,7 @@ impl<S: StateStore> NodeCore<S> {
         // Run one comparison at a time, because each costs every node a pass over its whole state.
         let Ok(_turn) = self.verifying.try_lock() else {
             return Err(AdminRefusal::Conflict(
-                "the states are being compared already".to_owned(),
+                "a comparison of the nodes' states is already running: try again later".to_owned(),
             ));
         };
         let written = timeout_at(deadline, self.raft.client_write(Payload(mark.encode().into())))
@@ -73,7 +73,7 @@ impl<S: StateStore> NodeCore<S> {
     pub(crate) async fn local_hash(&self, index: u64, until: Instant) -> Result<StateHash, String> {
         match tokio::time::timeout_at(until, self.hashes.get(index)).await {
             Ok(result) => result,
-            Err(_) => Err("the hash was not ready in time".to_owned()),
+            Err(_) => Err("the node did not finish hashing its state in time".to_owned()),
         }
     }
 }
@@ -119,11 +119,11 @@ pub async fn verify_periodically<S: StateStore>(core: Arc<NodeCore<S>>, every: D
                         node = node.id,
                         index = verification.index,
                         revision = verification.revision,
-                        "the state of this node differs from that of most nodes: replace it"
+                        "the state of a node differs from that of most nodes: replace that node"
                     );
                 }
             }
-            Err(refusal) => tracing::warn!(?refusal, "the states were not compared"),
+            Err(refusal) => tracing::warn!(?refusal, "failed to compare the nodes' states"),
         }
     }
 }

@@ -47,7 +47,7 @@ impl Unsupported {
         let Self { version, build } = self;
         let age = if *version > build.max { "a newer" } else { "an older" };
         format!(
-            "the cluster is at version {version}, {whose} supports {} to {}: use {age} build",
+            "the cluster is at version {version}, but {whose} supports {} to {}: use {age} build",
             build.min, build.max
         )
     }

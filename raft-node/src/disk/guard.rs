@@ -55,7 +55,8 @@ impl DiskGuard {
         if self.majority_low.swap(low, Ordering::Relaxed) != low {
             tracing::warn!(
                 low,
-                "the voters' disk status changed; writes are refused while too many are nearly full"
+                "the number of voters with nearly full disks crossed the limit; writes are refused while \
+                 low=true"
             );
         }
     }

@@ -1,5 +1,5 @@
-//! The last file of a backup. It holds all uploaded contents that the backed-up state references, each preceded by a
-//! header with its digest and length.
+//! The archive of uploaded files, which is the last file of a backup. It holds every content (the bytes of an uploaded
+//! file) that the backed-up state references, each preceded by a header with its digest and length.
 //!
 //! The node generates the archive while it is read, and never stores it. A lost content is replaced by zeros, so that
 //! one lost picture does not stop all backups. Readers detect this because the digest does not match.
@@ -45,7 +45,8 @@ pub(crate) struct Archive {
     index: File,
     records: u64,
     pub(crate) bytes: u64,
-    /// Whether a content counts as lost if no reachable node has it. The other nodes may be gone permanently.
+    /// Whether a file's content counts as lost as soon as no reachable node has it. This is set for backups that need
+    /// no majority, because the unreachable nodes may be gone permanently.
     is_local: bool,
 }
 
@@ -114,7 +115,7 @@ impl<S: StateStore> Files<S> {
                 match block {
                     Ok(block) => piece.extend_from_slice(&block),
                     Err(missing) if is_local || missing.lacking.len() >= self.core.book.members().len() => {
-                        tracing::warn!(digest = %content.digest, "a backup lacks a file that no node has");
+                        tracing::warn!(digest = %content.digest, "the backup omits an uploaded file, because no node has a copy of it");
                         piece.resize(filled, 0);
                         break;
                     }

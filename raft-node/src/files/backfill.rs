@@ -1,6 +1,6 @@
-//! Fetches the contents that the state references and this node lacks: those that it missed while it was down, or all
-//! of them on a new node. Neither the log nor snapshots carry contents, so a change of voters waits until they are
-//! copied.
+//! Fetches the uploaded file contents that the state references and this node lacks: those that it missed while it was
+//! down, or all of them on a new node. Neither the log nor snapshots carry file contents, so a change of voters waits
+//! until they are copied.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -25,7 +25,8 @@ use crate::raft::quorum::{each_has_quorum, has_quorum};
 
 /// How often the state is checked for new contents.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of parallel copies. It is far below the node's limit, because uploads need the rest.
+/// The number of file contents that this task copies in parallel. It is far below the node's limit on running copies,
+/// because replicating new uploads needs the rest.
 const COPIES_AT_ONCE: usize = 8;
 /// The minimum pause after a full scan. The pause is `RESCAN_PAUSE_FACTOR` as long as the scan took, up to
 /// `RESCAN_PAUSE_MAX`.
@@ -35,7 +36,8 @@ const RESCAN_PAUSE_FACTOR: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Completeness {
-    /// Every content that the state referenced at this revision is either stored here or lost.
+    /// The revision up to which this node is complete: every file content that the state referenced at this revision is
+    /// either stored here or counts as lost.
     through: watch::Sender<Revision>,
     /// Set when a read did not find a content.
     needs_rescan: AtomicBool,
@@ -65,10 +67,11 @@ struct Scan {
     missing: u32,
     /// The error of the last copy that failed.
     reason: String,
-    /// Whether a missing content is not lost, so that a later attempt may fetch it.
+    /// Whether a copy failed for a file content that does not count as lost, so that a later attempt may still fetch
+    /// it.
     is_behind: bool,
-    /// Nodes that did not say that they lack a lost content, and so may still have it. After a restore, one node has
-    /// the only copies.
+    /// The nodes that may still have a file content that counts as lost, because they have not reported that they lack
+    /// it. This matters after a restore, when one node has the only copies.
     silent: BTreeSet<u64>,
 }
 
@@ -95,7 +98,11 @@ impl<S: StateStore> Files<S> {
                 }
             }
             if i64::from(walk.missing) > self.missing.get() {
-                tracing::warn!(files = walk.missing, reason = walk.reason, "files are missing here");
+                tracing::warn!(
+                    files = walk.missing,
+                    reason = walk.reason,
+                    "uploaded files are missing here: this node could not copy them from the other nodes"
+                );
             }
             self.missing.set(walk.missing.into());
             if is_again {
@@ -131,8 +138,9 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    /// Records a failed copy. A content that a majority lacks counts as lost. It is still requested, but must not
-    /// prevent dead nodes from being replaced.
+    /// Records a failed copy. A file content that a majority of the voters lacks counts as lost. Later scans still try
+    /// to fetch it, but it does not make this node incomplete, because that would prevent dead nodes from being
+    /// replaced.
     fn record_failure(&self, walk: &mut Scan, error: &CopyError) {
         walk.missing = walk.missing.saturating_add(1);
         walk.reason = error.to_string();

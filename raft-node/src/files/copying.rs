@@ -16,7 +16,7 @@ use super::reading::Missing;
 use crate::peers::files::FileReply;
 use crate::tasks::spawn_critical;
 
-/// The maximum number of running copies. One more is refused, and the requester retries.
+/// The maximum number of copies that run at once. Further copy requests are refused, and the requester retries.
 const COPIES_MAX: usize = 64;
 /// The number of blocks in flight per copy, so that network and disk work in parallel.
 const BLOCKS_AT_ONCE: usize = 2;

@@ -26,7 +26,8 @@ const _: () = assert!(2 * REPLICATE_TIMEOUT_MAX.as_secs() <= UNREFERENCED_GRACE.
 
 impl<S: StateStore> Files<S> {
     pub(super) async fn keep_checking(self: Arc<Self>) {
-        // After a crash the state lacks the newest contents until the log is applied again.
+        // Wait until this node has caught up after its start. After a crash, the state does not list the newest file
+        // contents until the log is applied again.
         let mut applied = self.core.applied.clone();
         if applied.wait_for(|now| self.core.has_recovered(now)).await.is_err() {
             return;
@@ -58,7 +59,8 @@ impl<S: StateStore> Files<S> {
     }
 
     pub(super) async fn keep_sweeping(self: Arc<Self>) {
-        // The first round only marks unreferenced contents and removes none, so it needs no leader.
+        // Whether this node has caught up with the leader; no file is removed otherwise. The first pass only marks
+        // unreferenced contents, so it can run without a leader.
         let mut is_current = false;
         let mut now = Instant::now();
         loop {
@@ -71,7 +73,8 @@ impl<S: StateStore> Files<S> {
             }
             sleep(SWEEP_EVERY).await;
             now = Instant::now();
-            // Catch up first, because a stale state does not reference the newest contents.
+            // Catch up with the leader before the next pass. A stale state does not reference the newest file contents,
+            // so they would be removed by mistake.
             is_current = self.core.catch_up().await.is_ok();
         }
     }

@@ -42,7 +42,7 @@ use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Reply, Request};
 use crate::tasks::spawn_critical;
 
-/// The number of contents listed per read of the state.
+/// The number of file contents that are listed per read of the state.
 const PAGE: usize = 256;
 /// A long-running request is answered with `NotYet` after this time, so that the peer can treat silence as a failure.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -145,7 +145,8 @@ impl<S: StateStore> NodeCore<S> {
     /// Returns the revision at which the newest content was added, or `None` if the state references no content.
     pub(crate) fn newest_file(&self) -> Option<Revision> {
         let newest = self.state.read_once(|view| contents::newest(view, SpaceId::MAIN));
-        // An unreadable state must not be mistaken for a state without files.
+        // If the state cannot be read, return the highest possible revision, so that it is not mistaken for a state
+        // without files.
         newest.unwrap_or(Some(Revision(u64::MAX)))
     }
 }

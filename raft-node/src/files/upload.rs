@@ -54,7 +54,11 @@ impl<S: StateStore> Files<S> {
         self.core.catch_up().await?;
         let content = self.finish(writer).await?;
         let within = REPLICATE_TIMEOUT_MAX.min(REPLICATE_TIMEOUT_MIN + Duration::from_secs(content.bytes >> 20));
-        let late = |_| ReplicaError::NotReady(format!("no majority has copied the file within {within:?}"));
+        let late = |_| {
+            ReplicaError::NotReady(format!(
+                "no majority of the nodes has copied the file within {within:?}"
+            ))
+        };
         timeout(within, self.replicate(content)).await.map_err(late)??;
         Ok(content)
     }
@@ -78,7 +82,7 @@ impl<S: StateStore> Files<S> {
                     failures.insert(node, failure);
                 }
                 None => {
-                    tracing::warn!(?failures, "no majority has stored a file");
+                    tracing::warn!(?failures, "no majority of the nodes has stored an uploaded file");
                     return Err(match failures.values().any(|failure| *failure == FileReply::DiskFull) {
                         true => ReplicaError::DiskFull,
                         false => ReplicaError::NotReady("no majority of the nodes has stored the file".to_owned()),

@@ -19,9 +19,9 @@ use crate::raft::state_machine::AppliedState;
 const TICK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay after a tick that failed because there was no majority or the proposal queue was full.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
-/// A new leader continues from the clock of the last write, so in an idle store a failover would restart every ttl. To
-/// limit that, a tick stores the clock after 1/`CLOCK_STEPS` of the time until the next expiry, but at most once a
-/// second.
+/// How often a tick saves the replicated clock while a ttl is running: after 1/`CLOCK_STEPS` of the time until the next
+/// expiry, but at most once a second. A new leader resumes that clock from the last write. So without these ticks, a
+/// failover in an idle store would restart every ttl.
 const CLOCK_STEPS: u64 = 16;
 const CLOCK_STEP_MS_MIN: u64 = 1000;
 
@@ -70,7 +70,8 @@ impl<S: StateStore> NodeCore<S> {
         Some(Duration::from_millis(next_ms.saturating_sub(clock_ms)))
     }
 
-    /// Proposes a tick and returns whether it was applied. Anything that it leaves over is due again immediately.
+    /// Proposes a tick (a command that removes expired items) and returns whether it was applied. If the tick leaves
+    /// some expired items behind, the next tick is due immediately.
     async fn tick(&self) -> bool {
         let deadline = Instant::now() + TICK_TIMEOUT;
         match self
@@ -86,12 +87,18 @@ impl<S: StateStore> NodeCore<S> {
             Ok(outcome) => match outcome.response {
                 Ok(Response::Swept(Swept { .. })) => true,
                 other => {
-                    tracing::error!(?other, "a tick got an unexpected response");
+                    tracing::error!(
+                        ?other,
+                        "the periodic command that removes expired items (tick) got an unexpected response"
+                    );
                     false
                 }
             },
             Err(error) => {
-                tracing::debug!(?error, "failed to commit a tick");
+                tracing::debug!(
+                    ?error,
+                    "failed to commit the periodic command that removes expired items (tick)"
+                );
                 false
             }
         }

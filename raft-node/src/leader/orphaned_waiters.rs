@@ -20,9 +20,9 @@ use crate::node::NodeCore;
 use crate::peers::frame::MemberPoll;
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
-/// How long a node, which is polled twice a second, may be silent before it counts as gone. Including the time to
-/// notice and to propose, its waiters are dropped within two seconds, as the API's contract says. A node that was only
-/// slow tells its waiters that their wait has ended.
+/// How long a node may fail to answer the leader's polls, which run twice a second, before it counts as gone. Its lock
+/// waiters are then dropped within two seconds in total, as the API's contract says. If the node was only slow, it
+/// tells the waiting clients that their wait has ended.
 const GONE_AFTER: Duration = Duration::from_secs(1);
 const DROP_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -80,7 +80,8 @@ pub async fn drop_orphaned_waiters_at_start<S: StateStore>(core: Arc<NodeCore<S>
         tokio::time::sleep(RETRY_DELAY).await;
     }
     match core.nodes_with_waiters() {
-        // These waiters may belong to this run or to an earlier one. Applying the command tells them apart.
+        // The lock waiters of this node may belong to the current process or to an earlier one. The command drops only
+        // those of earlier processes.
         Ok(homes) if homes.contains(&node) => drop_waiters_of_earlier_runs(core, node, run).await,
         Ok(_) => {}
         Err(error) => (core.on_fatal)(error.to_string()),
@@ -101,9 +102,11 @@ async fn drop_waiters_of_node<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) 
             Ok(outcome) => match outcome.response {
                 Ok(Response::Swept(Swept { more: true })) => {}
                 Ok(_) => return,
-                Err(refused) => return tracing::error!(reason = %refused.detail, "waiters were not dropped"),
+                Err(refused) => {
+                    return tracing::error!(reason = %refused.detail, "failed to remove a node's waiting lock requests");
+                }
             },
-            Err(error) => return tracing::debug!(?error, node, "waiters were not dropped"),
+            Err(error) => return tracing::debug!(?error, node, "failed to remove a node's waiting lock requests"),
         }
     }
 }
@@ -122,7 +125,9 @@ async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, nod
             Ok(outcome) => match outcome.response {
                 Ok(Response::Swept(Swept { more: true })) => {}
                 Ok(_) => return,
-                Err(refused) => return tracing::error!(reason = %refused.detail, "waiters were not dropped"),
+                Err(refused) => {
+                    return tracing::error!(reason = %refused.detail, "failed to remove a node's waiting lock requests");
+                }
             },
             Err(ReplicaError::ShuttingDown) => return,
             Err(error) => {

@@ -85,7 +85,7 @@ impl VersionUpgrade {
         };
         if self.last_logged != holding {
             if !holding.is_empty() {
-                tracing::info!(version, by = %holding, "the cluster version is held back");
+                tracing::info!(version, by = %holding, "the cluster version is held back by nodes that run an older build or do not answer");
             }
             self.last_logged = holding;
         }
@@ -118,7 +118,8 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
         .map(|outcome| outcome.response)
     {
         Ok(Ok(_)) => tracing::info!(version = to, "the cluster version was raised: all members support it"),
-        // An earlier proposal with an unknown outcome has been committed after all.
+        // The upgrade was refused, because an earlier proposal for it, whose outcome was unknown, has been committed
+        // after all.
         Ok(Err(refused)) => tracing::info!(reason = %refused.detail, "the cluster version was not raised"),
         Err(error) => tracing::warn!(?error, "failed to raise the cluster version"),
     }

@@ -17,7 +17,7 @@ pub(crate) struct AwaitingPeers {
     home: WaiterNode,
     /// The nodes that have not answered with an empty directory yet.
     missing: watch::Receiver<Vec<u64>>,
-    /// Never changes while the node waits.
+    /// The channel that watchers subscribe to. Its revision never changes while the node waits for its peers.
     revision: watch::Sender<u64>,
 }
 
@@ -33,7 +33,10 @@ impl AwaitingPeers {
 
     fn reason(&self) -> String {
         let missing = &*self.missing.borrow();
-        format!("it has a new cluster's data and is waiting for the nodes {missing:?} to start with empty directories")
+        format!(
+            "it holds the restored or recovered data for a new cluster, and is waiting for the nodes \
+         {missing:?} to start with empty directories"
+        )
     }
 
     fn not_ready<T: Send + 'static, E: From<ReplicaError> + Send + 'static>(&self) -> BoxFuture<'static, Result<T, E>> {

@@ -37,7 +37,7 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
         .raft
         .is_initialized()
         .await
-        .context("failed to ask the Raft core")?
+        .context("failed to ask the Raft core whether the cluster is initialised")?
     {
         return Ok(());
     }
@@ -65,11 +65,13 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
                     members.insert(peer.id, peer.store_id);
                 }
                 Some(peer) => {
-                    // Either an initialised cluster does not include this node, or another cluster is being formed with
-                    // different flags. Its leader decides, so this node must not initialise.
+                    // This peer already belongs to a cluster. Either that cluster does not include this node, or it is
+                    // being formed with different flags. Its leader decides whether this node joins, so this node must
+                    // not initialise a cluster.
                     tracing::info!(
                         peer = peer.id,
-                        "a peer belongs to a cluster already: this node waits for its leader"
+                        "a peer belongs to a cluster already, so this node does not create one and waits for that \
+                         cluster's leader"
                     );
                     return wait_for_leader(&core, initial).await;
                 }

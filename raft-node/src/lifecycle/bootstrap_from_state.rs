@@ -42,7 +42,8 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 const EARLIEST_US: u64 = 1_577_836_800_000_000;
 const DAY_US: u64 = 24 * 3600 * 1_000_000;
 
-/// Starts a new epoch in a stored state that no node is using. Afterwards the state has no applied log id.
+/// Starts a new epoch (the history of a new cluster, after a restore or recovery) in a stored state that no node is
+/// using. Afterwards the state has no applied log id.
 pub fn begin_new_epoch<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
     let revision = state.read_once(|view| query::progress(view, SpaceId::MAIN))?.revision;
     let mut life = NewEpoch::at(first_revision_of_epoch(revision.0, begins_us));
@@ -52,10 +53,12 @@ pub fn begin_new_epoch<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Resu
     Ok(state.sync()?)
 }
 
-/// Returns the number at which the revisions and ids of a new epoch start, which is normally the current time. If a
-/// clock was or is wrong, the time may not exceed the state's revision. The old cluster has probably used the next
-/// revisions, so at least a day is then skipped. The rest of the offset varies with the time, so that two restores of
-/// one backup still differ.
+/// Returns the number at which the revisions and ids of a new epoch start. This is normally the current time in
+/// microseconds.
+///
+/// If a clock was or is wrong, that time may not be greater than the state's revision. The result is then at least a
+/// day's worth of microseconds above the revision, because the old cluster has probably used the next revisions. The
+/// exact offset varies with the time, so that two restores of one backup still differ.
 fn first_revision_of_epoch(revision: u64, now_us: u64) -> u64 {
     let used = revision.max(EARLIEST_US);
     match now_us > used {
@@ -179,7 +182,7 @@ async fn write_first_membership<L: LogStore, S: StateStore>(
     log.purge(first, Box::new(move |done| drop(purged.0.send(done))));
     for done in [voted.1, purged.1] {
         done.await
-            .context("the log has stopped")?
+            .context("the Raft log's writer has stopped")?
             .context("failed to write the log")?;
     }
     Ok(())
@@ -249,8 +252,8 @@ async fn probe_peer(pool: &Pool, member: &InitialMember) -> PeerStore {
                 empty: true, store_id, ..
             } => PeerStore::Empty(store_id),
             PeerInfo { .. } => PeerStore::Occupied(format!(
-                "node {id} was given a state too. Restore on one node only: stop node {id}, move its data directory away, \
-                 and start it with an empty one"
+                "node {id} was given a state too (it also holds restored or recovered data). Restore on one node \
+                 only: stop node {id}, move its data directory away, and start it with an empty one"
             )),
         },
         Err(DialError::Handshake {

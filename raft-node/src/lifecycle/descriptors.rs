@@ -7,7 +7,8 @@ use quorate_api::Limits;
 /// Descriptors reserved for the node itself: up to 256 peer connections, 784 RocksDB files, a snapshot transfer, DNS
 /// look-ups, a few hundred files of the search index, and sockets that are being refused.
 const RESERVE: u64 = 1536;
-/// The minimum limit for uploads and for downloads. One user may take a quarter of each, which must be at least one.
+/// The lowest value to which the limits on concurrent uploads and downloads are scaled down. One user may use a quarter
+/// of each limit, and that quarter must be at least one transfer.
 const TRANSFERS_MIN: usize = 4;
 
 /// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and
@@ -33,8 +34,8 @@ pub(crate) fn required_limit(limits: &Limits) -> u64 {
     (limits.connections_max + limits.uploads_max + limits.downloads_max + 2 * limits.outgoing_max()) as u64 + RESERVE
 }
 
-/// Scales all client limits down by the same factor to fit `limit`. The reserve takes at most three quarters of
-/// `limit`.
+/// Scales all client limits down by the same factor, so that they fit into the open-file limit `limit`. At most three
+/// quarters of `limit` are set aside for the node's own files (`RESERVE`).
 fn shrink(limits: &mut Limits, limit: u64) {
     let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), required_limit(limits) - RESERVE);
     let scaled = |bound: usize| usize::try_from(bound as u64 * available / needed).unwrap_or(bound);
@@ -45,7 +46,8 @@ fn shrink(limits: &mut Limits, limit: u64) {
     limits.downloads_max = scaled(limits.downloads_max).max(TRANSFERS_MIN);
 }
 
-/// Raises the soft limit to the hard one, and warns if `connections_max` and the reserve together exceed it.
+/// Raises the soft limit on open files to the hard limit. Warns if that is less than `connections_max` plus the
+/// descriptors that the node needs for itself.
 pub fn raise_for_connections(connections_max: usize) {
     let wanted = connections_max as u64 + RESERVE;
     if let Some(limit) = raise_or_warn().filter(|limit| *limit < wanted) {
@@ -57,9 +59,10 @@ pub fn raise_for_connections(connections_max: usize) {
     }
 }
 
-/// Raises the soft limit to the hard one and returns it.
+/// Raises the soft limit on open files to the hard limit, and returns the new limit.
 ///
 /// # Errors
+///
 /// Fails if the system refuses. The limit is then unchanged.
 pub fn raise() -> nix::Result<u64> {
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
@@ -69,7 +72,7 @@ pub fn raise() -> nix::Result<u64> {
     Ok(hard)
 }
 
-/// Returns the soft limit.
+/// Returns the soft limit on open files.
 pub(crate) fn limit() -> Option<u64> {
     getrlimit(Resource::RLIMIT_NOFILE).ok().map(|(soft, _)| soft)
 }

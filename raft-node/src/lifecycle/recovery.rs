@@ -221,7 +221,8 @@ async fn apply_log(
     let mut next = applied.map_or(0, |id| id.index + 1);
     if next < log.entries.start {
         bail!(
-            "the state ends before entry {next}, and the log begins with entry {}",
+            "log entries are missing: the state ends before entry {next}, but the log begins only with entry \
+             {}",
             log.entries.start
         );
     }

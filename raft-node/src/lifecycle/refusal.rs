@@ -17,7 +17,8 @@ use crate::tasks::run_blocking;
 /// The node exits after this time, even if its disk or its peers have not responded.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Waits until this node is refused, then shuts it down. `dir` is `None` if the node's stores are in memory.
+/// Waits until this node is barred from the cluster, then shuts it down. `dir` is `None` if the node's stores are in
+/// memory.
 pub(crate) async fn exit_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir: Option<Arc<NodeDir>>) {
     let refusal = core.book.confirmations.refused().await;
     core.stopping.cancel();
@@ -28,13 +29,13 @@ pub(crate) async fn exit_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir
             return;
         };
         if let Err(error) = run_blocking(move || dir.store_refusal(&message)).await {
-            tracing::error!(%error, "failed to store the refusal: do not start this node again");
+            tracing::error!(%error, "failed to record on disk that the cluster has excluded this node: do not start this node again");
         }
     };
     let peers = core.book.members().into_keys().filter(|id| *id != core.book.id);
     let tell = join_all(peers.map(|peer| notify_peer(&core, peer, refusal)));
     let ended = async { tokio::join!(core.raft.shutdown(), store, tell) };
-    // Nothing more can be done about a step that fails.
+    // Ignore a failure or a time-out, because the node exits in any case.
     let _ = tokio::time::timeout(EXIT_TIMEOUT, ended).await;
     (core.on_fatal)(message);
 }
@@ -53,7 +54,7 @@ async fn notify_peer<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refu
         reason: refusal.to_string(),
     };
     if let Err(error) = connection.call(notice, EXIT_TIMEOUT).await {
-        tracing::debug!(peer, %error, "failed to tell a peer of the refusal");
+        tracing::debug!(peer, %error, "failed to tell a peer that this node is excluded from the cluster");
     }
 }
 

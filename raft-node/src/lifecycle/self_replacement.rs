@@ -15,8 +15,8 @@ use crate::cluster::join::client;
 use crate::config::{Config, Tls};
 use crate::raft::events::IdRefused;
 
-/// The difference between a node's id and its replacement's. The id keeps its last digits, and small ids stay free for
-/// added nodes.
+/// The amount that is added to a node's id to get its replacement's id: 3 becomes 103. So the id keeps its last digits,
+/// and small ids stay free for added nodes.
 const ID_STEP: u64 = 100;
 /// How long to wait for the other nodes. At a cluster's first start none of them answers, and this node must start
 /// anyway.
@@ -26,10 +26,14 @@ const ID_REFUSED: &str = "ID_REFUSED";
 /// A marker file in the data directory: the node took a new id, and then found no cluster to join.
 const NO_CLUSTER: &str = "NO_CLUSTER";
 
-/// The error for a node that took a new id, while the other nodes wait for its configured id to bootstrap a new
-/// cluster. The cluster that refused that id is gone, or was a different one.
+/// The error for a node that took a new id, although the other nodes are waiting for it under its configured id to
+/// bootstrap a new cluster. This happens if the cluster that refused the configured id is gone, or was a different
+/// cluster.
 #[derive(Debug, thiserror::Error)]
-#[error("this node has taken a new id, but all other nodes wait to begin a new cluster")]
+#[error(
+    "this node has taken a new id to rejoin its cluster, but all other nodes are waiting to begin a \
+ new cluster"
+)]
 pub(crate) struct NoCluster;
 
 /// Chooses the node's id and returns the updated configuration. With a new id, the node joins instead of bootstrapping.
@@ -90,11 +94,15 @@ pub(crate) fn mark_if_id_must_change(data_dir: &Path, error: anyhow::Error) -> a
 /// Checks that `--replace-if-empty` is compatible with the other settings.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     if config.initial_cluster.len() < 3 || !config.join.is_empty() {
-        bail!("replace-if-empty: it needs an --initial-cluster of at least three nodes, and no --join");
+        bail!(
+            "replace-if-empty: this setting needs an --initial-cluster of at least three nodes, and no \
+         --join"
+        );
     }
     if config.tls.peer.is_some() {
         bail!(
-            "replace-if-empty: it cannot be used with --peer-tls-cert, because a new node id needs a new certificate"
+            "replace-if-empty: this setting cannot be used with --peer-tls-cert, because a new node id needs \
+             a new certificate"
         );
     }
     Ok(())

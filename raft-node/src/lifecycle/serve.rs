@@ -86,7 +86,8 @@ async fn run_as(
     let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
     let on_fatal: FatalHook = Arc::new(move |reason: String| {
         kill_after_timeout(reason.clone());
-        // The first reason stops the process, so later ones may find no receiver.
+        // Ignore a send error. The first fatal error stops the process, so the receiver may be gone when a later one is
+        // reported.
         let _ = fatal_tx.send(reason);
     });
 
@@ -110,7 +111,10 @@ async fn run_as(
     crate::heap::limit_glibc_retention();
 
     let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
-    if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context("failed to read the file REFUSED")? {
+    if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context(
+        "failed to read the file named `REFUSED` in the data directory (it records that the cluster has \
+     excluded this node)",
+    )? {
         bail!(refusal);
     }
     let metrics = Metrics::new(&registry).context("failed to set up metrics")?;
@@ -286,7 +290,7 @@ fn serve_during_bootstrap(
 ) -> anyhow::Result<DropGuard> {
     let copy = listener.as_fd().try_clone_to_owned();
     let copy = copy.and_then(|socket| TcpListener::from_std(socket.into()));
-    let copy = copy.context("failed to serve the client address")?;
+    let copy = copy.context("failed to start the HTTP server on the client address")?;
     let registry = Registry::new();
     let (tls, _) = open_tls(config, &registry)?;
     let api = ApiConfig {
@@ -527,7 +531,8 @@ impl Gauges {
         let lately = lines_dropped().saturating_sub(dropped.get());
         if lately > 0 {
             dropped.inc_by(lately);
-            // If this warning is dropped too, it is counted and repeated. So the log's reader learns of every gap.
+            // If this warning is dropped too, it counts as a dropped line and causes another warning. So the log's
+            // reader learns of every gap.
             tracing::warn!(
                 lately,
                 total = dropped.get(),

@@ -217,7 +217,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         .raft
         .with_raft_state(|state| state.membership_state.effective().clone())
         .await;
-    let membership = membership.context("failed to ask the Raft core")?;
+    let membership = membership.context("failed to ask the Raft core whether the cluster is initialised")?;
     core.book.set_members(membership.membership());
     if let Some(dir) = &dir {
         notes::restore(&core, dir);
@@ -248,7 +248,8 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             true => bootstrap(starting, &initial).await,
             false => join_as(joining, starting, own, &endpoints, token, &tls, on_cluster_id).await,
         };
-        // Ignore the error if this node is refused: the refusal has stopped the Raft core, and reports the real reason.
+        // Ignore a startup error if this node is barred from the cluster. In that case the Raft core was stopped on
+        // purpose, and the real reason is reported elsewhere.
         if let (Err(error), Ok(())) = (started, ending.book.confirmations.check()) {
             match error.downcast() {
                 Ok(IdRefused(reason)) => ending.exit_for_refused_id(reason),

@@ -32,8 +32,9 @@ pub(crate) fn open_stores(
         dir.leave_format_1()?;
     }
     let log = DiskLog::open(&dir.log_dir(), LogOptions { format_1, ..log }, on_fatal)?;
-    // Skip the check for a seed. An interrupted bootstrap may have applied the first entry to the state. The log of
-    // that attempt has just been removed, and nothing in it was acknowledged.
+    // Skip the consistency check for a seed (a directory from which a new cluster begins). An interrupted bootstrap may
+    // have applied the first entry to the state. The log of that attempt has just been removed, and nothing in it was
+    // acknowledged.
     if !is_seed {
         check_consistency(dir, &log.state(), state.applied()?.last, state.installed())?;
     }

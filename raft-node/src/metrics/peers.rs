@@ -9,7 +9,7 @@ pub(crate) struct PeerGauges {
     refused: IntGaugeVec,
     clock_offset: Gauge,
     unresolved: IntGauge,
-    /// The peers that `refused` has a label for.
+    /// The ids of the peers for which the `refused` gauge currently has a series.
     peers: Vec<u64>,
 }
 

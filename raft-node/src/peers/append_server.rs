@@ -15,17 +15,19 @@ use crate::node::NodeCore;
 use crate::raft::types::AppendRequest;
 
 /// The maximum number of unanswered appends in the Raft core. At this limit the connection is not read, so the peer
-/// waits. The limit is above one stream's window, because an ended stream may leave appends behind.
+/// waits. The limit is above what one stream may have in flight, because appends of a stream that has ended may still
+/// be unanswered.
 const APPENDS_MAX: usize = 64;
 
-/// The session of an append, and its outcome.
+/// The session (stream number) of an append, and the append's outcome.
 type Answer = (u64, StreamOutcome);
 
 pub(super) struct AppendServer<S: StateStore> {
     wire: Wire,
     core: Arc<NodeCore<S>>,
     answers: FuturesOrdered<BoxFuture<'static, Answer>>,
-    /// The session in which an append was refused. Its later appends are dropped, and the sender starts a new session.
+    /// The session (stream number) in which an append was refused. Later appends of that session are dropped, and the
+    /// sender starts a new session.
     refused_session: Option<u64>,
     /// Set once writing to the peer has failed. Appends that the peer has sent are still written to the log.
     write_failed: bool,

@@ -34,9 +34,9 @@ pub const IN_FLIGHT_APPENDS_MAX: usize = 32;
 /// time is well above an fsync on a busy disk.
 pub const APPEND_STALL: Duration = Duration::from_secs(3);
 
-/// How long an append that only announces a commit is held. Tokio's timer rounds this up to at most 2 ms. A client that
-/// waits for each response before its next write needs less time between two entries. In exchange, a subscriber at the
-/// peer gets the last message before a pause this much later.
+/// How long an append that only announces a commit is held back, so that the next entry can carry the commit instead.
+/// Tokio's timer rounds this up to at most 2 ms. That is longer than the gap between two entries of a client that
+/// writes sequentially. The cost is that a subscriber at the peer gets the last message of a burst this much later.
 const HOLD_MAX: Duration = Duration::from_millis(1);
 
 /// A connection to a peer that carries only streams of appends, one stream at a time.
@@ -202,7 +202,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
 
     /// Writes the available requests to the socket, as far as the window allows.
     fn poll_send(&mut self, link: &mut AppendLink, cx: &mut Context<'_>) -> Result<(), StreamError> {
-        // A held append counts toward the window.
+        // An append that is being held back counts toward the limit on appends in flight.
         while self.in_flight.len() + usize::from(self.held.is_some()) < IN_FLIGHT_APPENDS_MAX {
             // Stop if the peer does not read, so that the write buffer stays bounded.
             if link.wire.poll_ready_unpin(cx)?.is_pending() {
@@ -287,8 +287,9 @@ fn is_superseded_by(held: &AppendRequest, later: &AppendRequest) -> bool {
     later.vote == held.vote && later.prev_log_id == held.prev_log_id && later.leader_commit >= held.leader_commit
 }
 
-/// Tracks whether entries arrive quickly enough to make holding commit-only appends worthwhile. It decides by how soon
-/// entries followed the last such append. So if entries are sparse, commits reach the peer without delay.
+/// Tracks whether entries arrive so quickly that it pays to hold back appends that only announce a commit. It measures
+/// how soon a new entry followed the last such append. If entries are rare, nothing is held back, and commits reach the
+/// peer without delay.
 #[derive(Debug, Default)]
 struct Pace {
     last_commit_notice: Option<Instant>,

@@ -1,8 +1,8 @@
-//! Records what each node has confirmed as synced, and checks that this node still has everything that it confirmed
-//! ([ADR 23](../../../docs/adr/0023-nodes-that-went-back-in-time.md)).
+//! Records the vote and log entry that each node has confirmed as synced, and checks that this node still has
+//! everything that it confirmed ([ADR 23](../../../docs/adr/0023-nodes-that-went-back-in-time.md)).
 //!
-//! Peers only send their records. The node that a record describes compares the record with its own log. The record is
-//! always older than that comparison, so a healthy node always passes.
+//! Peers only send their records; each node compares the records about itself with its own log. A record is always
+//! older than that comparison, so a healthy node always passes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::leader_changes::LeaderChanges;
 
-/// A node's vote and an entry of its log, compared in that order. It never decreases on a healthy node, because a node
-/// removes entries only under a greater vote.
+/// How far a node has synced its Raft state: its vote and an entry of its log, compared in that order. The value never
+/// decreases on a healthy node, because a node removes entries only after it has stored a greater vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
 #[non_exhaustive]
 pub struct Progress {
@@ -110,7 +110,8 @@ impl Confirmations {
         self.by_store().retain(|store, _| is_member(*store));
     }
 
-    /// Refuses this node if its progress is less than `confirmed`, which the peer `told_by` has recorded for it.
+    /// Bars this node from the cluster if its own progress is less than `confirmed`, the progress that peer `told_by`
+    /// has recorded for it. That would mean that this node has lost synced data.
     pub(crate) fn check_progress(&self, told_by: u64, confirmed: Progress) -> Result<(), Refusal> {
         if let Some(own) = self.own.get() {
             let found = Progress::of_own(own());
@@ -125,16 +126,17 @@ impl Confirmations {
         self.check()
     }
 
-    /// Refuses this node if `entries`, taken from a leader's log, show that the leader lacks an entry that is committed
-    /// here. openraft does not compare committed entries, so it would append to a history that differs from the
-    /// leader's.
+    /// Bars this node from the cluster if `entries`, taken from a leader's log, show that the leader lacks an entry
+    /// that is committed here. openraft does not compare committed entries, so it would append to a history that
+    /// differs from the leader's.
     pub(crate) fn check_history(&self, vote: Vote, mut entries: impl Iterator<Item = LogId>) -> Result<(), Refusal> {
         if let Some((log, applied)) = self.own.get().map(|own| own())
             && let Some(committed) = log.committed.max(applied)
             && entries.any(|entry| !can_share_a_log(entry, committed))
         {
-            // Our own vote is read after the commit, so it is at least the vote of the leader that committed the entry.
-            // A leader with a lower vote may legitimately lack the entry.
+            // Ignore a leader whose vote is lower than this node's, because such a leader may legitimately lack the
+            // entry. This node's vote is read after the commit, so it is at least the vote of the leader that committed
+            // the entry.
             let own = self.own.get().map(|own| Progress::of_own(own())).unwrap_or_default();
             if (vote.term, vote.leader) >= (own.term, own.leader) {
                 let leader = vote.leader;

@@ -19,7 +19,7 @@ where
 {
     let mut untried = addresses.into_iter();
     let mut attempts = FuturesUnordered::new();
-    let mut error = io::Error::other("the name has no address");
+    let mut error = io::Error::other("the host name resolves to no IP address");
     loop {
         attempts.extend(untried.next().map(&attempt));
         let ended = match untried.len() {

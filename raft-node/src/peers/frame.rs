@@ -114,13 +114,14 @@ pub enum Request {
         request: AdminRequest,
         timeout_ms: u64,
     },
-    /// Asks for the hash of the state after the entry at `index`, which must be a hash mark.
+    /// Asks for the hash of the state after the entry at `index`. That entry must be a hash mark: an entry without
+    /// commands, at which every node hashes its state.
     StateHash {
         index: u64,
         timeout_ms: u64,
     },
-    /// Asks whether the process of the leader with this vote is gone. The peer replies as soon as it has lost that
-    /// leader too, or after the time-out.
+    /// Asks whether the process of the given leader is gone. The peer replies as soon as it finds that leader dead too,
+    /// or after the time-out.
     LostLeader {
         leader: Vote,
         timeout_ms: u64,
@@ -139,8 +140,8 @@ pub enum Request {
         node: u64,
         reason: String,
     },
-    /// The sender's recent leader changes (see `leader_changes`). Sent before `SnapshotBegin`, and answered with
-    /// `SnapshotTaken`.
+    /// The log ids at the recent leader changes that the sender knows (see `leader_changes`). Sent before
+    /// `SnapshotBegin`, and answered with `SnapshotTaken`.
     LeaderChanges {
         vote: Vote,
         entries: Vec<LogId>,
@@ -428,8 +429,8 @@ impl WireVoteRequest {
         }
     }
 
-    /// Like `from_raft`, but clears the leadership transfer flag, so that the receiver decides whether the leader's
-    /// lease still counts.
+    /// Like `from_raft`, but clears the leadership transfer flag. With that flag the receiver would always ignore the
+    /// current leader's lease; without it, the receiver decides for itself.
     pub fn without_leave(request: &VoteRequest<TypeConfig>) -> Self {
         Self {
             leadership_transfer: false,

@@ -226,7 +226,8 @@ pub async fn handshake_outgoing(
         wire.send(encode(Kind::PEER_HELLO, &of_peer)).await?;
     }
     let checked = book.confirmations.check_progress(to, confirmed.unwrap_or_default());
-    // A refused node still needs a bootstrap connection to tell its peers that it is refused.
+    // A node that is barred from the cluster may open only bootstrap connections. It needs those to tell its peers that
+    // it is barred.
     if purpose != Purpose::Bootstrap {
         checked?;
     }
@@ -269,8 +270,9 @@ pub async fn handshake_incoming(
     if hello.to == book.id {
         book.adopt_cluster_id(hello.cluster_id.as_deref(), hello.to_store);
     }
-    // Believe that this disk was wiped only if the dialler may belong to this cluster, and this node's own log does not
-    // list its store id. A non-member that dials an old address must not shut down a healthy node.
+    // The dialler may know this node under another store id, which suggests that this node's disk was wiped. Believe
+    // that only if the dialler may belong to this cluster, and this node's own log does not list its current store id.
+    // Otherwise a non-member that dials an old address could shut down a healthy node.
     let meant = hello.to == book.id && book.may_be_peer(hello.from, hello.cluster_id.as_deref());
     let wiped = hello
         .to_store
@@ -308,7 +310,8 @@ pub async fn handshake_incoming(
             let known_store = book
                 .known_store(hello.from)
                 .filter(|known| meant && *known != hello.from_store);
-            // An empty node that uses a removed id has no cluster id. It must be told too, or it would wait forever.
+            // Treat a dialler without a cluster id as part of this cluster. It may be an empty node that uses the id of
+            // a removed node, and unless it is told of the removal, it waits forever.
             let same_cluster = hello.cluster_id.is_none() || hello.cluster_id == book.cluster_id();
             HelloReply::Refused {
                 reason,
@@ -367,7 +370,10 @@ async fn receive<T: Decode<()>>(wire: &mut Wire) -> Result<T, HandshakeError> {
 /// Checks the dialler's `Hello`. Returns the protocol version to use, or the reason for refusing.
 fn check_hello(hello: &Hello, book: &MemberList) -> Result<u32, String> {
     if hello.to != book.id {
-        return Err(format!("this is node {}, not node {}", book.id, hello.to));
+        return Err(format!(
+            "this is node {}, not node {}: check the peer addresses",
+            book.id, hello.to
+        ));
     }
     let protocol = hello.protocol_max.min(PROTOCOL_MAX);
     if protocol < hello.protocol_min.max(PROTOCOL_MIN) {

@@ -74,8 +74,8 @@ impl MemberList {
         self.write().cluster_id = Some(cluster_id);
     }
 
-    /// Adopts a peer's cluster id if this node has none yet and the peer knows this node with its actual store id. This
-    /// is how a node that missed the first membership entry learns the id.
+    /// Adopts a peer's cluster id if this node has none yet, and the store id that the peer has on record for this node
+    /// (`own_store_there`) is correct. This is how a node that missed the first membership entry learns the cluster id.
     pub fn adopt_cluster_id(&self, cluster_id: Option<&str>, own_store_there: Option<u128>) {
         if let Some(cluster_id) = cluster_id
             && own_store_there == Some(self.store_id)
@@ -155,7 +155,7 @@ impl MemberList {
         self.read().members.get(&id).map(|member| member.store_id)
     }
 
-    /// Returns the greatest progress that this member is known to have synced.
+    /// Returns the greatest progress (vote and log entry) that this member is known to have synced to disk.
     pub fn confirmed_by(&self, id: u64) -> Option<Progress> {
         self.known_store(id).map(|store| self.confirmations.progress_of(store))
     }

@@ -91,7 +91,7 @@ impl PeerClient {
                 timeout: within,
             }
             .into()),
-            // A peer that cannot be reached makes openraft back off.
+            // Report the peer as unreachable, which makes openraft back off before it retries.
             Err(error) => Err(unreachable(error)),
         }
     }

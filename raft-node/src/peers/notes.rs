@@ -23,7 +23,7 @@ type Notes = BTreeMap<String, String>;
 /// Loads the stored notes. Must run before the node talks to any peer.
 pub(crate) fn restore<S: StateStore>(core: &NodeCore<S>, dir: &NodeDir) {
     let notes = dir.peer_notes().unwrap_or_else(|error| {
-        tracing::warn!(%error, "failed to read the file PEERS; the node asks its peers instead");
+        tracing::warn!(%error, "failed to read the file named `PEERS` in the data directory; the node asks its peers instead");
         Notes::new()
     });
     for (name, value) in &notes {
@@ -71,7 +71,7 @@ pub(crate) async fn store<S: StateStore>(core: &NodeCore<S>, dir: Arc<NodeDir>) 
 async fn write(dir: Arc<NodeDir>, notes: Notes) -> bool {
     let written = run_blocking(move || dir.store_peer_notes(&notes)).await;
     written
-        .inspect_err(|error| tracing::warn!(%error, "failed to write the file PEERS"))
+        .inspect_err(|error| tracing::warn!(%error, "failed to write the file named `PEERS` in the data directory"))
         .is_ok()
 }
 

@@ -23,8 +23,8 @@ use crate::metrics::PeerMetrics;
 /// The minimum time between a failed dial and the next one. A dead node on the same host refuses at once, so without
 /// this delay every write, read and heartbeat would dial it.
 const REDIAL_DELAY: Duration = Duration::from_millis(20);
-/// The time-out for connecting, needed because a machine that is gone never answers. It also suits requests that a peer
-/// answers immediately.
+/// The time-out for connecting, needed because a machine that is gone never answers. It is also a suitable time-out for
+/// requests that a peer answers immediately.
 pub const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
 
 /// How long a peer may be silent, despite requests, before its connections are closed and dialled again. After a
@@ -66,8 +66,8 @@ pub struct Pool {
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
     pub followed: FollowerAcks,
-    /// Cancelled once this node has asked all members for a report. The node takes no part in an election before that,
-    /// because any member may know that this node's data has gone back in time.
+    /// Signals, by being cancelled, that this node has asked all members for a report once. The node takes no part in
+    /// an election before that, because a report may reveal that this node has lost data that it had confirmed.
     pub(crate) first_reports: CancellationToken,
     /// Set once, at the start.
     hooks: OnceLock<Hooks>,
@@ -164,7 +164,8 @@ impl Pool {
         self.hooks.get().is_some_and(|hooks| (hooks.is_failover)(term))
     }
 
-    /// Waits until this node may request or grant votes. An error means that it is refused and must never vote again.
+    /// Waits until this node may request or grant votes. An error means that it is barred from the cluster and must
+    /// never vote again.
     pub(crate) async fn may_vote(&self) -> Result<(), Refusal> {
         if self.book.has_members() {
             self.first_reports.cancelled().await;

@@ -29,7 +29,8 @@ use crate::node::NodeCore;
 use crate::raft::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
 /// The maximum number of open peer connections. Beyond it, new ones are closed at once. It allows for about ten nodes,
-/// each with seven purposes and one connection that watches the leader, plus connections that are being replaced.
+/// each with one connection for each of the seven kinds of traffic (`Purpose`) and one that watches the leader, plus
+/// connections that are being replaced.
 const CONNECTIONS_MAX: usize = 256;
 /// The maximum number of requests in progress on one connection. Beyond it, reading pauses and the peer waits.
 const REQUESTS_MAX: usize = 4096;
@@ -209,8 +210,8 @@ async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
     }
 }
 
-/// Returns an error if this node is refused. The request itself causes a refusal if it shows that the leader's log
-/// lacks an entry committed here. Vote requests also wait until this node may vote.
+/// Returns an error if this node is barred from the cluster. The request itself bars the node if it shows that the
+/// leader's log lacks an entry committed here. Vote requests also wait until this node may vote.
 async fn admit(pool: &Pool, request: &Request) -> Result<(), Refusal> {
     let confirmations = &pool.book.confirmations;
     match request {
@@ -252,7 +253,8 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         Request::FailoverVote(ask) => {
             let vote = match core.has_lost_leader().await {
                 true => ask.into_raft_past_lease(),
-                // This node has not lost the leader, so treat it as an ordinary election, in which the lease counts.
+                // This node does not consider the leader dead. So treat the request as an ordinary vote request, which
+                // is denied while the leader's lease is valid.
                 false => ask.into_raft(),
             };
             match core.raft.vote(vote).await {
@@ -345,7 +347,8 @@ async fn serve_snapshots<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
             Request::SnapshotChunk(chunk) => Reply::SnapshotTaken(receiver.chunk(chunk).await),
             Request::SnapshotEnd => {
                 let own_vote = receiver.end(&core.raft).await;
-                // If the votes differ, the sender is a deposed leader and this node has ignored its snapshot.
+                // Adopt the sender's history of leader changes only if its vote equals this node's. Otherwise the
+                // sender is a deposed leader, and this node has ignored its snapshot.
                 if let Some((_, entries)) = senders_history.take().filter(|(vote, _)| own_vote == Ok(*vote)) {
                     core.book.confirmations.leader_changes.replace(entries);
                 }

@@ -136,7 +136,7 @@ impl Tls {
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
         let proof = proof_from_chain(&chain)?;
         let link = self.links.add(Box::new(stream), chain);
-        // The authorities may have changed during the handshake.
+        // Check the link again if the trusted certificate authorities were reloaded during the handshake.
         let current = self.configs.get();
         if !Arc::ptr_eq(used, &current) {
             self.links.close_untrusted(&current.verifier);
@@ -227,7 +227,9 @@ fn proof_from_chain(chain: &[CertificateDer<'_>]) -> io::Result<Proof> {
 fn configs(files: &[Vec<u8>], id: u64) -> Result<Loaded<Configs>, String> {
     let own = Arc::new(certified_key(&files[0], &files[1])?);
     let (mut roots, mut authorities) = (RootCertStore::empty(), BTreeSet::new());
-    for authority in pem::certificates(&files[2]).map_err(|why| format!("the authority's file: {why}"))? {
+    for authority in
+        pem::certificates(&files[2]).map_err(|why| format!("the file of the certificate authority (CA): {why}"))?
+    {
         authorities.insert(xxh3_64(&authority));
         let added = roots.add(authority);
         added.map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;

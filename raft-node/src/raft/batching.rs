@@ -1,5 +1,5 @@
-//! Lets work accumulate into a batch where a hundred items cost hardly more than one: commands in a log entry, and
-//! reads in a round of heartbeats.
+//! Lets work accumulate into batches. This is used where a hundred items cost hardly more than one: for the commands in
+//! a log entry, and for the reads that one round of heartbeats confirms.
 
 /// The maximum number of times that a task yields to let its batch grow.
 const YIELDS_MAX: u32 = 4;

@@ -53,8 +53,8 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
 ) {
     let mut last = None::<Instant>;
     let mut aged = Instant::now();
-    // The size threshold is drawn only when needed, because an unused random number would shift all later ones in a
-    // simulation.
+    // The log size that triggers the next snapshot. It is random, and is drawn only when needed, because an unused
+    // random number would shift all later ones in a simulation.
     let mut too_much = None::<u64>;
     loop {
         tokio::select! {
@@ -72,8 +72,8 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             let too_much = *too_much.get_or_insert_with(|| random_threshold(bounds.bytes_max, &mut SeededRng));
             log.index_to_keep_bytes(too_much).is_some()
         };
-        // Check the age only occasionally. Otherwise every second would bring a snapshot to purge one second of
-        // entries.
+        // Check the age of the entries only occasionally. Otherwise the node would take a snapshot every second, just
+        // to purge one more second of entries.
         let look_at_age = aged.elapsed() >= bounds.age_max / 8;
         let too_old = look_at_age && !sending && log.index_older_than(bounds.age_max).is_some();
         if look_at_age {
@@ -93,7 +93,8 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             log.index_older_than(bounds.age_max),
         );
         if room_needed {
-            // Reclaim space before the snapshot, which would keep the obsolete files alive.
+            // Reclaim disk space before taking the snapshot, because the snapshot's hard links would keep obsolete
+            // files from being freed.
             let (state, log) = (core.state.clone(), log.clone());
             let reclaimed = run_blocking(move || {
                 log.reclaim();

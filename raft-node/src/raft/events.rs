@@ -38,9 +38,11 @@ pub(crate) async fn follow_membership<S: StateStore>(core: Arc<NodeCore<S>>, on_
     }
 }
 
-/// Stores the cluster id, but only once a membership is committed. A membership that is only in memory may be lost in a
-/// crash, and a store with a cluster id but no data would never be initialised. The id is derived from the first
-/// membership. A node that missed that entry has learned the id from a peer.
+/// Stores the cluster id, but only once a membership is committed. An uncommitted membership may be lost in a crash,
+/// and a store with a cluster id but no data would never be initialised.
+///
+/// The id is derived from the cluster's first membership entry. A node that never received that entry uses the id that
+/// it learned from a peer.
 fn learn_cluster_id<S: StateStore>(
     core: &NodeCore<S>,
     committed: &StoredMembership,
@@ -109,8 +111,8 @@ pub(crate) fn removed_message(id: u64, told_by: u64) -> String {
 /// Ends the process when the Raft core fails, because the node can then answer nothing correctly. The scripts or the
 /// service manager restart it.
 pub(crate) async fn watch_core<S: StateStore>(core: Arc<NodeCore<S>>) {
-    // All metrics channels close when the core stops. Wait on this one, because the one with `running_state` changes at
-    // every step of the core.
+    // Detect the end of the Raft core by waiting for a metrics channel to close. Use `server_metrics`, because the
+    // channel that has `running_state` would wake this task at every step of the core.
     let mut server = core.raft.server_metrics();
     while server.changed().await.is_ok() {}
     let reason = match &core.raft.metrics().borrow_watched().running_state {

@@ -39,8 +39,8 @@ impl LargeCommands {
         }
     }
 
-    /// Waits for the earlier large commands. Returns `None` if too many bytes wait already, or if the command cannot
-    /// start within half of its time.
+    /// Waits for the earlier large commands, and returns the permit to propose this one. Returns `None` if too many
+    /// bytes are waiting already, or if the command cannot start within half of the time left until `deadline`.
     pub(crate) async fn acquire(&self, bytes: u32, deadline: Instant) -> Option<LargePermit> {
         let _waiting = self.waiting_bytes.try_acquire_many(bytes).ok()?;
         let now = Instant::now();

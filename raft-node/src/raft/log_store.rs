@@ -56,7 +56,7 @@ async fn wait(start: impl FnOnce(Done)) -> io::Result<()> {
         let _ = tx.send(result);
     }));
     rx.await
-        .unwrap_or_else(|_| Err(io::Error::other("the log has stopped")))
+        .unwrap_or_else(|_| Err(io::Error::other("the Raft log's writer has stopped")))
 }
 
 impl<L: LogStore> RaftLogReader<TypeConfig> for RaftLog<L> {

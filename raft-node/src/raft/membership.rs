@@ -192,7 +192,7 @@ pub fn decode_payload(bytes: Bytes) -> io::Result<EntryPayload> {
             };
             Ok(EntryPayload::Membership(value.into_raft()?))
         }
-        Some(kind) => Err(invalid(format!("an entry of unknown kind {kind}"))),
+        Some(kind) => Err(invalid(format!("a Raft log entry has the unknown kind {kind}"))),
     }
 }
 

@@ -38,13 +38,13 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 const QUEUE_COMMANDS_MAX: usize = 4096;
 /// The maximum age of the oldest queued command while entries are being committed. Beyond it, new commands are refused
 /// with 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out after seconds. A
-/// healthy queue empties every few milliseconds, and the longest stall of a disk that repairs itself is below this
-/// limit.
+/// healthy queue empties every few milliseconds, and a disk's temporary stalls are shorter than this limit.
 const QUEUE_AGE_MAX: Duration = Duration::from_secs(1);
 /// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
 /// for a majority until its deadline.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a receipt may be delayed to share an entry with other commands, so that many readers cause few log entries.
+/// How long a read receipt may be delayed to share a log entry with other commands, so that many users marking messages
+/// as read cause few log entries.
 const DELAY_MAX: Duration = Duration::from_millis(900);
 /// The maximum bytes of commands that are queued or in flight. Beyond it, new ones are refused with 429. Without a
 /// majority, they would otherwise pile up until their deadlines.
@@ -55,7 +55,8 @@ const QUEUE_BYTES_MAX: usize = 64 << 20;
 pub enum ProposeError {
     /// Certainly not proposed: this node does not lead, or its lease has run out.
     NotLeader,
-    /// Certainly not proposed: the queue is full, its oldest command is too old, or it is too long for the deadline.
+    /// Certainly not proposed: the queue is full, its oldest command has waited too long, or the deadline passed while
+    /// the command waited behind others.
     Overloaded,
     /// Certainly not proposed: the deadline passed in the queue, and nothing was committed meanwhile for lack of a
     /// majority.
@@ -71,11 +72,12 @@ pub enum ProposeError {
 struct QueuedCommand {
     command: Bytes,
     since: Instant,
-    /// The time from which the command is proposed even if no other command is waiting.
+    /// The latest time at which to propose the command. Until then, a delayable command waits to share an entry with
+    /// others.
     due: Instant,
     stage: Arc<AtomicU8>,
     answer: Answer,
-    /// The command's share of `QUEUE_BYTES_MAX`.
+    /// Reserves the command's size out of the `QUEUE_BYTES_MAX` budget.
     permit: OwnedSemaphorePermit,
     large: Option<LargePermit>,
 }
@@ -201,7 +203,7 @@ impl Proposer {
                 self.failed(cancel_unless_proposed(
                     &stage,
                     given_up,
-                    "no majority confirmed it in time",
+                    "no majority confirmed the addition of the new node in time",
                 ))
             }
         }
@@ -264,9 +266,9 @@ struct Batcher<S: StateStore> {
     metrics: ProposalMetrics,
     waiting: mpsc::Receiver<QueuedCommand>,
     delayable: mpsc::Receiver<QueuedCommand>,
-    /// The commands taken from `may_wait`, at most `BATCH_COMMANDS_MAX`.
+    /// The commands taken from `delayable`, at most `BATCH_COMMANDS_MAX`.
     delayed: VecDeque<QueuedCommand>,
-    /// The earliest `due` time in `gathered`.
+    /// The earliest `due` time in `delayed`.
     due: Option<Instant>,
     clock: Clock,
 }
@@ -329,7 +331,8 @@ impl<S: StateStore> Batcher<S> {
         let mut answers = Vec::new();
         let mut bytes = 0;
         let mut next = self.head.take();
-        // Delayable commands that are due come right after the head, however many other commands are queued.
+        // If delayed commands are due, add them right after the oldest queued command (`head`), so that other queued
+        // commands cannot crowd them out.
         let is_due = self.due.is_some_and(|due| due <= Instant::now());
         loop {
             let gathered = match next.is_none() && is_due {
@@ -413,7 +416,8 @@ async fn propose<S: StateStore>(raft: Raft<S>, pack: Batch) -> bool {
     };
     for (proposed, result) in pack.answers.into_iter().zip(results) {
         if result == Err(ProposeError::NotLeader) {
-            // Reset the stage, so that a caller that times out at this very moment does not report an unknown outcome.
+            // The command never reached the log, so mark it as queued again. Otherwise a caller that times out at this
+            // very moment would report an unknown outcome.
             proposed.stage.store(QUEUED, Ordering::Release);
         }
         // Sending fails if the caller has stopped waiting.

@@ -39,7 +39,8 @@ pub enum ReadIndexError {
 
 type Answer = Result<LogId, ReadIndexError>;
 
-/// Runs one round: on the local Raft core if this node leads, and otherwise by a call to the leader.
+/// Runs one round of heartbeats that confirms the leader, and returns the log id that reads must wait for. It uses the
+/// local Raft core if this node leads, and otherwise calls the leader.
 pub type Round = Arc<dyn Fn() -> BoxFuture<'static, Result<LogId, String>> + Send + Sync>;
 
 #[derive(Clone)]
@@ -78,13 +79,16 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
                 break;
             }
         }
-        // Sharing a round is safe only because all its readers are collected before it begins.
+        // Collect all waiting reads before the round of heartbeats begins. A round is valid only for reads that arrived
+        // before it.
         readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
         let answer = match tokio::time::timeout(timeout, round()).await {
             Ok(Ok(log_id)) => Ok(log_id),
             Ok(Err(reason)) => Err(ReadIndexError::NotConfirmed(reason)),
             Err(_) => Err(ReadIndexError::NotConfirmed(
-                "no majority confirmed the leader in time".to_owned(),
+                "no majority confirmed the leader in time: check that most nodes are running and can reach each \
+                 other"
+                    .to_owned(),
             )),
         };
         for reader in readers.drain(..) {

@@ -53,7 +53,7 @@ pub struct AppliedState {
     pub since: tokio::time::Instant,
     /// The cluster version.
     pub version: u32,
-    /// The time on the replicated clock before which nothing expires.
+    /// The earliest time on the replicated clock at which something may expire.
     pub next_expiry_ms: Option<u64>,
 }
 
@@ -142,8 +142,8 @@ impl<S: StateStore> Machine<S> {
         self.applied.subscribe()
     }
 
-    /// Subscribes to the time on the replicated clock before which nothing expires. `applied_now` is always at least as
-    /// new.
+    /// Subscribes to the earliest time on the replicated clock at which something may expire. The value in
+    /// `applied_now` is always at least as recent.
     pub fn next_expiry(&self) -> watch::Receiver<Option<u64>> {
         self.next_expiry.subscribe()
     }
@@ -191,7 +191,7 @@ impl<S: StateStore> Machine<S> {
             .wait_for(|flushed| flushed.is_some_and(|flushed| flushed >= upto))
             .await
             .map(|_| ())
-            .map_err(|_| io::Error::other("the log has stopped"))
+            .map_err(|_| io::Error::other("the Raft log's writer has stopped"))
     }
 
     async fn apply_batch(&mut self, batch: Vec<Committed>, bytes: usize) -> io::Result<()> {

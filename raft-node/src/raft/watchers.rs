@@ -7,7 +7,7 @@ use quorate_state_machine::Topic;
 use tokio::sync::watch;
 
 /// One watch channel per watched topic. A topic without watchers is removed at its next change, or when the table has
-/// doubled in size. So the table stays within twice the API's limits on streams and waits.
+/// doubled in size. So the table holds at most twice as many topics as the API allows streams and waiting requests.
 #[derive(Debug, Default)]
 pub struct Watchers {
     /// The lock is held only for a look-up or a sweep, never across an await.

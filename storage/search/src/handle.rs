@@ -49,7 +49,7 @@ pub struct Options {
     /// While no search is waiting, the index catches up after this time or after `behind_changes_max` changes.
     pub behind_max: Duration,
     pub behind_changes_max: u64,
-    /// The number of messages after which a step commits. At least 1.
+    /// The number of messages that are indexed between two commits of the index. At least 1.
     pub step_messages: u64,
     /// How often to rewrite the files that still contain words of deleted or edited messages.
     pub scrub_every: Duration,

@@ -1,5 +1,5 @@
-//! The thread that keeps the index up to date with the state. It works in large, infrequent steps, unless a search is
-//! waiting.
+//! The thread that keeps the search index up to date with the state. It indexes changes in large, infrequent batches
+//! (steps), unless a search is waiting.
 
 use std::fs;
 use std::sync::Arc;
@@ -18,14 +18,14 @@ use crate::step::{Progress, step};
 use crate::writer::Writer;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The bounds of the pause after a commit, which otherwise lasts four times as long as the step and its commit took.
-/// Searches that arrive during the pause share the next commit.
+/// The bounds of the pause after a commit of the index. Within them, the pause lasts four times as long as the indexing
+/// and the commit took. Searches that arrive during the pause share the next commit.
 const COMMIT_PAUSE_MIN: Duration = Duration::from_millis(50);
 const COMMIT_PAUSE_MAX: Duration = Duration::from_millis(400);
-/// How often the index's progress is stored while no message changes. This keeps the stored revision within the
-/// journal, so that a restart does not force a rebuild.
+/// How often the index's progress is stored while no message changes. This keeps the stored revision from falling out
+/// of the journal's retention, which would force a rebuild after a restart.
 const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(600);
-/// The free disk space that a step needs before it starts.
+/// The free disk space that must be available before another batch of messages is indexed.
 const STEP_FREE_BYTES_MIN: u64 = 16 << 20;
 /// The bounds of the backoff after a failure. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
@@ -93,7 +93,7 @@ fn run_indexer(
         let now = current_status(shared)?;
         if !mark.is_compatible(&options.owner, &now) {
             return Err(IndexError::Unusable(
-                "it is for another store, epoch or format".to_owned(),
+                "the search index was built for another store, before a restore, or in another format".to_owned(),
             ));
         }
         let behind = now.revision.0.saturating_sub(mark.revision);

@@ -41,7 +41,7 @@ pub enum Order {
 /// node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rank {
-    /// 0 if and only if the order is [`Order::Newest`].
+    /// The relevance of the message to the query. It is 0 if and only if the order is [`Order::Newest`].
     pub score: u64,
     pub sent_at_ms: u64,
     pub id: MessageId,

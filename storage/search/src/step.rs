@@ -23,8 +23,8 @@ const FORMAT: u32 = 1;
 const READ_BATCH_MESSAGES: u64 = 256;
 const END: MessageId = (RoomId(u64::MAX), Seq(u64::MAX));
 
-/// The progress of the index, stored with each commit. The index contains the messages up to `revision` whose ids are
-/// below `unread`.
+/// The progress of the index, stored with each commit. The index reflects the state at `revision`. During the initial
+/// build, it contains only the messages whose ids are below `unread`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Progress {
     format: u32,
@@ -72,7 +72,7 @@ pub(crate) fn step(
     while stale.through < towards && stale.count < count_max {
         if !shared.read(|view| stale.read_on(view, space, count_max))? {
             return Err(IndexError::Unusable(
-                "it is older than the start of the journal".to_owned(),
+                "the search index is too far behind: the changes that it needs are no longer in the journal".to_owned(),
             ));
         }
     }
@@ -111,7 +111,7 @@ pub(crate) fn step(
 struct Copier<'a> {
     shared: &'a Shared,
     writer: &'a mut Writer,
-    /// Messages created after this revision are left to a later step.
+    /// The last revision that this indexing step covers. Messages created after it are left to a later step.
     through: Revision,
     batch: Batch,
 }

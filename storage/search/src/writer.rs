@@ -40,7 +40,8 @@ pub(crate) struct Writer {
     merges: Vec<Merge>,
     /// Segments that must be rewritten to remove the words of deleted messages.
     unscrubbed: Vec<SegmentId>,
-    /// The time of the last scrub. `None` at startup, so that restarts do not postpone scrubbing.
+    /// When segments were last rewritten to remove the words of deleted messages. `None` at startup, so that restarts
+    /// do not postpone that work.
     scrubbed: Option<Instant>,
 }
 
@@ -157,7 +158,8 @@ impl Writer {
         idle.retain(|segment| !self.is_merging(segment.id()));
         let mut policy = LogMergePolicy::default();
         policy.set_max_docs_before_merge(MERGED_MESSAGES_MAX);
-        // A search triggers a commit of only a few messages. That must not cause thousands to be rewritten each time.
+        // Keep the smallest merge level small. A search triggers a commit of only a few messages, and merging that tiny
+        // segment must not rewrite thousands of messages each time.
         policy.set_min_layer_size(100);
         policy.set_level_log_size(2.0);
         let alike = policy.compute_merge_candidates(&idle).into_iter().map(|merge| merge.0);

@@ -43,8 +43,8 @@ pub fn blocks(content: Content) -> u64 {
 #[derive(Debug, Clone)]
 pub struct FileDir {
     dir: Arc<Path>,
-    /// The contents that the state does not refer to, each with the time when that was first seen. Locked during a
-    /// deletion, so that the content cannot be confirmed as stored at the same time.
+    /// The file contents that the state does not refer to, each with the time when that was first noticed. The lock is
+    /// held while a content is deleted, so that the same content cannot be reported as stored at that moment.
     unreferenced: Arc<Mutex<BTreeMap<Digest, Instant>>>,
 }
 
@@ -85,7 +85,7 @@ impl FileDir {
                 return Ok(false);
             }
         }
-        // The process that renamed the file may have died before it synced the directory.
+        // Sync the directory, because the process that gave the file its final name may have died before it did so.
         self.sync_name(content.digest)?;
         Ok(true)
     }
@@ -94,7 +94,10 @@ impl FileDir {
     /// `false`.
     pub fn read(&self, content: Content, block: u64) -> io::Result<Option<Vec<u8>>> {
         if block >= blocks(content) {
-            return Err(io::Error::new(ErrorKind::InvalidInput, "there is no such block"));
+            return Err(io::Error::new(
+                ErrorKind::InvalidInput,
+                "the requested block is beyond the end of the file",
+            ));
         }
         let (whole, damaged) = (
             self.path(content.digest, INTACT_EXTENSION),
@@ -124,7 +127,8 @@ impl FileDir {
             self.path(content.digest, INTACT_EXTENSION),
         );
         fs::create_dir_all(self.shard_dir(content.digest.0[0]))?;
-        // An existing file may be a hard link to the source. Copying onto it would truncate the source.
+        // Remove an existing file first. It may be a hard link to the source, and copying onto it would truncate the
+        // source.
         if_found(fs::remove_file(&own))?;
         if fs::hard_link(&source, &own).is_err() {
             fs::copy(&source, &own)?;
@@ -215,7 +219,7 @@ fn read_checked(file: &File, content: Content, block: u64) -> io::Result<Vec<u8>
     file.read_exact_at(&mut stored, content.bytes + block * SUM_BYTES)?;
     match stored == stored_checksum(crc32c::crc32c(&bytes), content.digest) {
         true => Ok(bytes),
-        false => Err(io::Error::new(ErrorKind::InvalidData, "its checksum is wrong")),
+        false => Err(io::Error::new(ErrorKind::InvalidData, "the block's checksum is wrong")),
     }
 }
 

@@ -68,9 +68,9 @@ impl Files {
 }
 
 impl DiskLog {
-    /// Opens or creates the log in `dir`. Its mark is stored next to `dir`. Fails with
-    /// [`OpenError::LostAcknowledgedData`] if the log has lost data that it had confirmed. `on_fatal` is called at most
-    /// once.
+    /// Opens or creates the log in `dir`. Its mark, a file that records how far the log was synced, is stored next to
+    /// `dir`. Fails with [`OpenError::LostAcknowledgedData`] if the log has lost data that it had confirmed. `on_fatal`
+    /// is called at most once.
     ///
     /// A format 1 log is converted to segments, unless `options.format_1` is set or disk space is short.
     pub fn open(dir: &Path, options: LogOptions, on_fatal: FatalHook) -> Result<DiskLog, OpenError> {
@@ -279,13 +279,15 @@ pub(super) fn mark_of(state: &LogState) -> Mark {
     }
 }
 
-/// Fails if the log is behind its mark. Otherwise returns the value to write to the mark.
+/// Fails if the log has less than its mark file recorded as synced. Otherwise returns the value to write to the mark
+/// file.
 fn check_mark(dir: &Path, marked: Option<Mark>, recovered: &Recovered) -> Result<Mark, OpenError> {
     let found = mark_of(&recovered.state);
     match marked {
         None => {
             if found != Mark::default() {
-                tracing::warn!(log = %dir.display(), %found, "the log has no mark, so data loss cannot be detected; writing one");
+                tracing::warn!(log = %dir.display(), %found, "the Raft log has no mark file (the record of what was synced), so earlier data loss cannot be \
+                 detected; writing one");
             }
             Ok(found)
         }

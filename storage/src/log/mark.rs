@@ -26,7 +26,8 @@ use crate::small_file;
 
 const MARK_VERSION: u8 = 1;
 
-/// Smaller than a disk sector, so that a slot is very rarely torn.
+/// The size of each of the file's two slots. It is smaller than a disk sector, so that a crash very rarely tears the
+/// write of a slot.
 const SLOT_BYTES: usize = 256;
 const SLOT_OFFSETS: [u64; 2] = [0, 4096];
 const FILE_BYTES: u64 = 8192;
@@ -119,13 +120,15 @@ impl MarkFile {
         match newest {
             Some((sequence, mark)) => {
                 if damaged {
-                    tracing::warn!(path = %path.display(), %mark, "one slot of the mark is damaged, using the other");
+                    tracing::warn!(path = %path.display(), %mark, "one of the two copies in the Raft log's mark file (the record of what was synced) is damaged; \
+                     using the other");
                 }
                 Ok((MarkFile { file, sequence }, Some(mark)))
             }
             None if damaged => Err(OpenError::corrupt(
                 path.display().to_string(),
-                "neither of its two slots is valid, so it is unknown whether the log has lost data",
+                "both copies of the record of what was synced are invalid, so it is unknown whether the log has \
+                 lost data",
             )),
             None => Ok((MarkFile { file, sequence: 0 }, None)),
         }
@@ -140,7 +143,7 @@ impl MarkFile {
         Ok(())
     }
 
-    /// Makes the mark durable. Only needed when the mark is lowered.
+    /// Makes the mark durable. This is needed only when the mark moves backward, as before a truncation of the log.
     pub(super) fn sync(&self) -> io::Result<()> {
         self.file.sync_data()
     }

@@ -1,5 +1,6 @@
-//! Updates the mark (see [`super::mark`]) around each write of an on-disk log. The mark is written after the log, and
-//! also before the log if the write lowers it.
+//! Updates the mark, which records how far the log is synced (see [`super::mark`]), around each write of an on-disk
+//! log. The mark is written after the log. If the write moves the mark backward, as a truncation does, the mark is also
+//! written before the log.
 
 use std::io;
 
@@ -55,7 +56,7 @@ impl<M: Backend> Disk for Marked<M> {
     }
 }
 
-/// Returns `true` only if a planted bug skips the sync.
+/// Returns `true` only if a planted bug (a deliberate bug that tests switch on) skips the sync.
 fn is_left_unsynced(batch: &Batch) -> bool {
     let vote_only = || batch.ops.iter().all(|op| matches!(op, Op::Vote(_) | Op::Noop));
     is_planted(Bug::AckBeforeFsync) || (is_planted(Bug::VoteNotSynced) && vote_only())

@@ -227,7 +227,8 @@ impl MemoryLog {
     /// Publishes how much of the readable log is durable.
     fn publish_flushed(&self) {
         let inner = self.lock();
-        // Entries that a waiting truncation will delete are already gone from the readable log.
+        // Do not report entries as flushed if an unflushed truncation will delete them. They are already gone from the
+        // readable log.
         let cut = inner.waiting.iter().filter_map(|(change, _)| match change {
             Change::Truncate(last) => Some(*last),
             _ => None,
@@ -242,7 +243,8 @@ impl MemoryLog {
     }
 }
 
-/// Returns `true` only if a planted bug acknowledges the change before it is durable.
+/// Returns `true` only if a planted bug (a deliberate bug that tests switch on) acknowledges the change before it is
+/// durable.
 fn is_acknowledged_early(change: &Change) -> bool {
     match change {
         Change::Append(_) => is_planted(Bug::AckBeforeFsync),

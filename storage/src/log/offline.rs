@@ -140,10 +140,11 @@ fn in_rocksdb(
     Ok(log)
 }
 
-/// Returns a description of what the disk had confirmed, if the log has less than that.
+/// Compares the log with its mark, the file that records how far the log was synced. If the log has less than that,
+/// returns a description of what the mark recorded.
 fn loss_against_mark(dir: &Path, found: &LogState) -> Option<String> {
     let path = MarkFile::path_of(dir);
-    // Opening the mark would create it.
+    // Check first that the mark file exists, because opening it would create it.
     if !path.exists() {
         return None;
     }

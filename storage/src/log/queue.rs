@@ -14,7 +14,7 @@ use super::retained::{self, Retained};
 use super::{Done, LogId, LogOptions, LogState, LogStats, Record, Vote};
 use crate::blocking::block_in_place;
 
-/// A change that is queued for the disk.
+/// An operation on the log that is queued for the disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Op {
     Append(Vec<Record>),
@@ -45,7 +45,7 @@ pub(super) struct Batch {
     /// The log's last id after the batch.
     pub(super) end: Option<LogId>,
     cost_bytes: usize,
-    /// A new value for `committed`. It never refers to an entry of a later batch.
+    /// The new committed log id, if the batch changes it. It never refers to an entry of a later batch.
     pub(super) committed: Option<Option<LogId>>,
 }
 
@@ -75,12 +75,12 @@ impl Batch {
 /// The contents of the log when it is opened.
 pub(super) struct Recovered {
     pub(super) state: LogState,
-    /// The entries are `first <= index < next`.
+    /// The index of the first entry. The log holds the entries with `first <= index < next`.
     pub(super) first: u64,
     pub(super) next: u64,
     pub(super) cache: Cache,
-    /// The estimated size of the entries before the cached ones, as consecutive runs. Each pair is the index after the
-    /// run and the run's size in bytes.
+    /// The estimated sizes of the entries that precede the cached ones, in consecutive ranges. Each pair is the index
+    /// after a range and the range's size in bytes.
     pub(super) uncached: Vec<(u64, u64)>,
 }
 
@@ -206,7 +206,7 @@ impl Queue {
                 waiting_bytes = inner.waiting_bytes,
                 "the log's write queue is full, an append is waiting for the disk"
             );
-            // A change that is larger than the limit must be accepted when nothing else is waiting.
+            // Never wait if the queue is empty. Otherwise an append that is larger than the limit would block forever.
             let is_full = |inner: &mut Inner| {
                 inner.waiting_bytes > 0
                     && inner.waiting_bytes + cost_bytes > self.queue_bytes_max
@@ -434,7 +434,8 @@ impl Queue {
         let mut inner = self.lock();
         inner.batch_since = None;
         inner.waiting_bytes -= batch.cost_bytes;
-        // Entries that a queued truncation will delete are already gone from the readable log.
+        // Do not count entries as durable if a queued truncation will delete them. They are already gone from the
+        // readable log.
         let waiting = inner
             .queue
             .iter()

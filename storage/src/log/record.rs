@@ -50,7 +50,9 @@ pub(super) fn records_end(group: u32) -> Vec<u8> {
 
 /// Returns the index in a key made by [`record_key`].
 pub(super) fn record_index(key: &[u8]) -> Result<u64, String> {
-    let key: &RecordKey = key.try_into().map_err(|_| format!("a key of {} bytes", key.len()))?;
+    let key: &RecordKey = key
+        .try_into()
+        .map_err(|_| format!("a log record's key has the wrong length: {} bytes", key.len()))?;
     Ok(u64::from_be_bytes(key[4..].try_into().expect("a slice of eight")))
 }
 
@@ -130,7 +132,7 @@ pub(super) fn unseal<'a>(key: &[u8], value: &'a [u8]) -> Result<&'a [u8], String
         return Err("it is too short".to_owned());
     };
     if u32::from_be_bytes(*sum) != checksum(key, body) {
-        return Err("its checksum is wrong".to_owned());
+        return Err("the block's checksum is wrong".to_owned());
     }
     Ok(body)
 }

@@ -10,8 +10,8 @@ use std::time::Duration;
 /// tokio's `Instant`, which follows the simulated clock if there is one.
 pub(super) use tokio::time::Instant;
 
-/// A sample is taken after `SAMPLE_BYTES` or `SAMPLE_INTERVAL`, whichever comes first. So a purge by size deletes at most this
-/// many bytes (plus one entry) more than necessary.
+/// A sample of the log's size and age is recorded after `SAMPLE_BYTES` of entries or after `SAMPLE_INTERVAL`, whichever
+/// comes first. So a purge by size deletes at most this many bytes (plus one entry) more than necessary.
 const SAMPLE_BYTES: u64 = 1 << 20;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -19,7 +19,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 /// entries are tracked more coarsely.
 const SAMPLES_MAX: usize = 4096;
 
-/// A sample, taken between two entries.
+/// The cumulative size of the log and the time, recorded at a boundary between two entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Sample {
     /// The sample covers the entries below this index.
@@ -86,8 +86,8 @@ impl Retained {
         };
     }
 
-    /// Drops the entries from index `from` on. The append time of the new last entry is unknown, so the entries after
-    /// the last remaining sample count as young as the dropped ones.
+    /// Drops the entries from index `from` on. The append time of the new last entry is unknown. So the entries after
+    /// the last remaining sample are treated as if they were appended when the dropped ones were.
     pub(super) fn truncate(&mut self, from: u64) {
         let from = from.max(self.start.next);
         if from < self.end.next {

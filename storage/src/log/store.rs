@@ -31,10 +31,12 @@ const META: &str = "meta";
 /// followers that are far behind.
 const BLOCK_CACHE_BYTES: usize = 8 << 20;
 
-/// One memtable being filled, one being flushed, and two for a slow disk. Beyond that, RocksDB stalls writes.
+/// The maximum number of memtables: one being filled, one being flushed, and two more for a slow disk. Beyond that,
+/// RocksDB stalls writes.
 const MEMTABLES_MAX: i32 = 4;
 
-/// The number of runs into which the entries not read at startup are divided to estimate their size.
+/// Old entries are not read at startup, so their size is estimated. This is the number of index ranges that get a
+/// separate estimate.
 const ESTIMATED_RUNS: u64 = 64;
 
 /// The database, and the Raft group whose keys are used.
@@ -47,7 +49,8 @@ pub(super) struct Store {
 impl Store {
     pub(super) fn open(dir: &Path, options: &LogOptions) -> Result<Store, OpenError> {
         let (mut db_options, records, meta) = db_options(options);
-        // The log's tables are rarely read. In the page cache they would only evict the state's pages.
+        // Bypass the page cache when writing the log's tables. They are rarely read, and would only evict the state's
+        // pages.
         db_options.set_use_direct_io_for_flush_and_compaction(small_file::supports_direct_io(dir));
         let families = [
             ColumnFamilyDescriptor::new(rocksdb::DEFAULT_COLUMN_FAMILY_NAME, records),

@@ -43,7 +43,7 @@ pub(super) fn run(queue: &Arc<Queue>, mut disk: impl Disk, on_sync: Option<OnSyn
     // An uncaught panic would leave all waiting writes unanswered, in a process that appears healthy.
     let reason = catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|_| Some("the log's writer panicked".to_owned()));
     if let Some(reason) = reason {
-        tracing::error!(reason, "the log has failed");
+        tracing::error!(reason, "writing to the Raft log failed, so this node stops");
         // `on_fatal` must run even if failing the queued changes panics too.
         let _ = catch_unwind(AssertUnwindSafe(|| queue.fail(&reason)));
         on_fatal(reason);

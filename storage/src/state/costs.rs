@@ -167,7 +167,8 @@ fn a_queue_costs_the_same_although_writes_overtake_every_reader() {
     });
 }
 
-/// This happens to the list of threads after retention has deleted all threads and their replies.
+/// The list of threads is in this situation after retention has deleted all threads and their replies: it is empty, and
+/// the keys just below it are deleted.
 #[test]
 fn an_empty_list_costs_the_same_however_much_was_deleted_just_below_it() {
     let work = |rows: usize| {
@@ -209,7 +210,8 @@ fn a_room_costs_the_same_however_many_were_deleted() {
             .read(|view| bulk_redactions::next_task(view, SpaceId::MAIN, 10));
         assert_eq!(task.unwrap(), None);
     });
-    // Empty and small ranges have not filled the memtable with range tombstones.
+    // Expect only one table. If empty and small ranges had been written as range tombstones, they would have forced
+    // more flushes of the memtable.
     let files = std::fs::read_dir(pointer::Pointer::FIRST.dir(store.dir.path())).unwrap();
     let tables = files.filter(|file| file.as_ref().unwrap().path().extension().is_some_and(|it| it == "sst"));
     assert_eq!(tables.count(), 1);

@@ -34,7 +34,7 @@ pub(super) struct Gaps {
 struct Table {
     /// The gaps by their first key. They do not overlap.
     gaps: BTreeMap<Vec<u8>, Gap>,
-    /// The first snapshot that contains every write reported to the table.
+    /// The sequence number of the first snapshot that contains all writes reported so far.
     written: u64,
 }
 
@@ -103,8 +103,8 @@ impl Table {
         self.gaps.range::<[u8], _>((Included(first), Excluded(to)))
     }
 
-    /// Splits the gap that contains `key`. Each side gets half of the estimate, and small gaps are dropped, so
-    /// appending rows to a queue leaves only a few gaps between them.
+    /// Splits the gap that contains `key`. Each side gets half of the gap's estimated tombstones, and is dropped if
+    /// that is too few. Appending rows to a queue therefore leaves only a few gaps between the rows.
     fn split(&mut self, key: &[u8]) {
         let Some(start) = self.containing(key).cloned() else {
             return;
@@ -175,7 +175,8 @@ impl Table {
             let mut all: Vec<_> = std::mem::take(&mut self.gaps).into_iter().collect();
             all.sort_by_key(|(_, gap)| gap.tombstones);
             self.gaps = all.split_off(GAPS_MAX / 2).into_iter().collect();
-            // Compactions drop tombstones without notice, so old estimates must decay.
+            // Halve the estimates, because compactions drop tombstones without reporting it and old estimates become
+            // too high.
             self.gaps.values_mut().for_each(|gap| gap.tombstones /= 2);
         }
         self.gaps.insert(start, gap);

@@ -49,7 +49,11 @@ pub(super) fn on_thread(work: impl FnOnce(&HashRequest) -> HashResult + Send + '
     {
         Ok(thread) => thread,
         Err(error) => {
-            return Box::new(move || Err(Fatal::Io(format!("start a thread for the state's hash: {error}"))));
+            return Box::new(move || {
+                Err(Fatal::Io(format!(
+                    "failed to start a thread for the state's hash: {error}"
+                )))
+            });
         }
     };
     // This fails if the thread has panicked. Joining the thread reports that later.

@@ -146,7 +146,8 @@ impl StateStore for MemoryState {
     fn checkpoint(&self, dir: &Path) -> Result<Applied, Fatal> {
         self.write_lock().sync();
         let image = self.read_lock().readable.clone();
-        save(dir, &image).map_err(|error| Fatal::Io(format!("checkpoint to {}: {error}", dir.display())))?;
+        save(dir, &image)
+            .map_err(|error| Fatal::Io(format!("failed to write a checkpoint to {}: {error}", dir.display())))?;
         Ok(image.applied)
     }
 
@@ -228,7 +229,7 @@ fn load(dir: &Path) -> std::io::Result<Image> {
         .split_last_chunk::<4>()
         .filter(|(body, sum)| crc32fast::hash(body).to_be_bytes() == **sum);
     let Some((mut rest, _)) = whole else {
-        return Err(damaged("its checksum is wrong".to_owned()));
+        return Err(damaged("the block's checksum is wrong".to_owned()));
     };
     let mut parts = Vec::new();
     while let Some((length, after)) = rest.split_first_chunk::<8>() {

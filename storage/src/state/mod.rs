@@ -71,8 +71,8 @@ pub trait StateStore: Clone + Send + Sync + 'static {
 
     fn applied(&self) -> Result<Applied, Fatal>;
 
-    /// Returns the last log id of the most recently installed snapshot. If the state is ahead of the log's end and this
-    /// does not explain it, the log has lost data.
+    /// Returns the last log id of the most recently installed snapshot. Only an installed snapshot can put the state
+    /// ahead of the log's end. If the state is ahead for any other reason, the log has lost data.
     fn installed(&self) -> Option<LogId>;
 
     /// Atomically writes the changes, in order, together with `applied`. The write is not durable: a crash may lose the
@@ -118,7 +118,9 @@ fn refuse_reserved(changes: &[Change]) -> Result<(), Fatal> {
         Change::Put { key, .. } | Change::Delete { key } | Change::DeleteRange { from: key, .. } => key.clone(),
     };
     match changes.iter().map(key).find(|key| key.as_slice() < USER_KEYS_FROM) {
-        Some(key) => Err(Fatal::Corrupt(format!("a change to the reserved key {key:02x?}"))),
+        Some(key) => Err(Fatal::Corrupt(format!(
+            "a write tried to change the reserved key {key:02x?}"
+        ))),
         None => Ok(()),
     }
 }

@@ -48,7 +48,7 @@ impl Pointer {
                 supported: VERSION,
             });
         }
-        let generation = number("generation").ok_or_else(|| corrupt("it names no generation".to_owned()))?;
+        let generation = number("generation").ok_or_else(|| corrupt("it has no valid `generation` line".to_owned()))?;
         let installed = match lines.get("installed").map(|text| parse_log_id(text)) {
             None => None,
             Some(Some(id)) => Some(id),
@@ -57,8 +57,8 @@ impl Pointer {
         Ok(Some(Pointer { generation, installed }))
     }
 
-    /// Returns whether `state_dir` must have had a pointer. The first generation is created before the pointer, and all
-    /// others after it.
+    /// Returns whether `state_dir` must once have had a POINTER file. That is the case if it holds any generation but
+    /// the first, because only the first is created before the POINTER file.
     pub(super) fn must_have_existed(state_dir: &Path) -> io::Result<bool> {
         for entry in std::fs::read_dir(state_dir)? {
             let path = entry?.path();

@@ -27,7 +27,7 @@ const HASH_BUCKETS: usize = 1 << 16;
 
 pub(super) struct ReadCache {
     rows: Cache<Box<[u8]>, Row, RowWeighter>,
-    /// For each key hash, the first snapshot that may contain the last change.
+    /// For each bucket of key hashes, the first snapshot that may contain the latest change to a key in that bucket.
     changed: Box<[AtomicU64]>,
     /// Like `changed`, but for range deletions of any keys. Each one invalidates all cached rows. Only large ranges get
     /// here (see [`super::small_ranges`]).
@@ -94,15 +94,16 @@ pub(super) struct ReadCacheAt<'a> {
 impl ReadCacheAt<'_> {
     /// Returns the cached value. `Some(None)` means that the row is known not to exist, and `None` is a cache miss.
     pub(super) fn get(&self, key: &[u8]) -> Option<Option<Arc<[u8]>>> {
-        // Load the row before the change markers. Every change up to the row's snapshot was recorded before the row was
-        // cached.
+        // Load the row first, and only then check whether it has changed. In this order the check sees every change up
+        // to the row's snapshot, because those were recorded before the row was cached.
         let row = self.cache.rows.get(key)?;
         self.is_unchanged(key, row.read_at).then_some(row.value)
     }
 
     /// Caches the result of a lookup in this snapshot.
     pub(super) fn insert(&self, key: &[u8], value: Option<&[u8]>) {
-        // A row that has changed since this snapshot is useless to later readers, and would replace their newer value.
+        // Do not cache a row that has changed since this snapshot. It is useless to later readers, and would replace
+        // the newer value that they have cached.
         let bytes = key.len() + value.map_or(0, <[u8]>::len);
         if bytes <= ROW_BYTES_MAX && self.is_unchanged(key, self.snapshot) {
             let row = Row {

@@ -87,7 +87,8 @@ struct Removal {
 impl Drop for Generation {
     fn drop(&mut self) {
         if self.removal.replaced.load(Ordering::Acquire) {
-            // Run the slow part of closing off the runtime: RocksDB flushes its memtables and stops its compactions.
+            // Closing is slow, because RocksDB flushes its memtables and stops its compactions. Run it as blocking
+            // work, so that it does not stall the async runtime.
             block_in_place(|| self.db.cancel_all_background_work(true));
         }
     }
@@ -118,7 +119,7 @@ impl RocksState {
         if found.is_none() && Pointer::must_have_existed(dir).map_err(during("read"))? {
             return Err(OpenError::corrupt(
                 dir.display().to_string(),
-                "it has generations but no POINTER",
+                "it has state directories, but the file `POINTER`, which names the current one, is missing",
             ));
         }
         let options = StateOptions {
@@ -183,7 +184,7 @@ impl RocksState {
     fn fail(&self, what: &str, error: &rocksdb::Error) -> Fatal {
         let reason = format!("failed to {what} the state: {error}");
         if !self.shared.failed.swap(true, Ordering::AcqRel) {
-            tracing::error!(reason, "the state has failed");
+            tracing::error!(reason, "writing to the state database failed, so this node stops");
             (self.shared.on_fatal)(reason.clone());
         }
         Fatal::Io(reason)
@@ -258,7 +259,9 @@ impl StateStore for RocksState {
     }
 
     fn checkpoint(&self, dir: &Path) -> Result<Applied, Fatal> {
-        let failed = |error: &dyn std::fmt::Display| Fatal::Io(format!("checkpoint to {}: {error}", dir.display()));
+        let failed = |error: &dyn std::fmt::Display| {
+            Fatal::Io(format!("failed to write a checkpoint to {}: {error}", dir.display()))
+        };
         if dir.exists() {
             return Err(failed(&"it already exists"));
         }
@@ -411,8 +414,8 @@ impl Generation {
         let mut options = CompactOptions::default();
         // An exclusive compaction would block the compactions that follow flushes, which would stall writes.
         options.set_exclusive_manual_compaction(false);
-        // The deletions are already applied to the bottom level. RocksDB would rewrite it anyway, because a compaction
-        // filter is set.
+        // Skip the bottom level, where the deleted rows have already been dropped. By default RocksDB would rewrite
+        // that level, because a compaction filter is set.
         options.set_bottommost_level_compaction(BottommostLevelCompaction::Skip);
         for (from, to) in ranges {
             // The whole range is deleted, so its size is the space that can be freed.

@@ -65,8 +65,8 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // space soon. Smaller deletions could keep their space forever in a store with few writes. So tables that are a day
     // old and not on the last level are compacted downwards, which drops the deleted rows.
     db.set_ttl(24 * 3600);
-    // When a filter is set, RocksDB passes all rows through it once a month, in case it drops old ones. Our filter
-    // drops none.
+    // Disable periodic compactions. When a compaction filter is set, RocksDB passes all rows through it once a month,
+    // so that it can drop old ones. Our filter drops none.
     db.set_periodic_compaction_seconds(0);
     db
 }

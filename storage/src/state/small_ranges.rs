@@ -17,8 +17,8 @@ pub(super) fn replace(state: &dyn View, changes: Vec<Change>) -> Result<Vec<Chan
     for change in changes {
         has_put |= matches!(change, Change::Put { .. });
         match change {
-            // A range after a put stays a range, because `state` lacks the rows that this write puts. Apply writes its
-            // ranges first.
+            // Convert a range only if no put precedes it in this write, because `state` does not yet contain the rows
+            // of those puts. Apply writes its range deletions first, so they all qualify.
             Change::DeleteRange { from, to } if !has_put => {
                 let (rows_max, mut keys) = (ROWS_MAX.min(rows_left), Vec::new());
                 state.visit(&from, &to, false, rows_max + 1, &mut |key, _| {
@@ -29,7 +29,8 @@ pub(super) fn replace(state: &dyn View, changes: Vec<Change>) -> Result<Vec<Chan
                     rows_left -= keys.len();
                     replaced.extend(keys.into_iter().map(|key| Change::Delete { key }));
                 } else {
-                    // Start at the first existing row, so that successive trims of a queue do not overlap.
+                    // Start the range at the first existing row, so that repeated deletions from the front of a queue
+                    // do not produce overlapping range tombstones.
                     let from = keys.swap_remove(0);
                     replaced.push(Change::DeleteRange { from, to });
                 }

@@ -15,7 +15,8 @@ use super::rocks::fatal;
 use super::rocks_options::read_options;
 use crate::blocking::block_in_place;
 
-/// If a scan skips more gaps than this between two rows, it reports the whole range so that they are merged.
+/// If a scan skips more gaps than this between two rows, it records the whole range between those rows as empty, so
+/// that the gaps are merged.
 const JUMPS_MAX: u32 = 2;
 
 pub(super) struct SnapshotView<'a> {
@@ -36,7 +37,8 @@ struct Scan<'a, 'v> {
     /// How many rows are still wanted.
     limit: usize,
     visit: &'a mut Visitor<'v>,
-    /// The bound that excludes the rows visited so far: a lower one, or in reverse an upper one.
+    /// The key that separates the rows visited so far from the rest. It is the lower bound of the rest, or the upper
+    /// bound in a reverse scan.
     edge: Vec<u8>,
     /// The tombstones passed since `edge`.
     tombstones: u64,
@@ -214,8 +216,8 @@ impl View for SnapshotView<'_> {
             scan.jumps += 1;
         }
         if scan.limit > 0 && scan.is_gap_worth_recording() {
-            // Include `from` in the gap. Otherwise a reverse iterator over that one key would step through the deleted
-            // ranges below it.
+            // Extend the gap to the very end of the scanned range, including `from`. Otherwise a later reverse scan
+            // would need an iterator for that one key, and the iterator would step through the deleted ranges below it.
             let (from, to) = if reverse {
                 (from, &*scan.edge)
             } else {

@@ -21,9 +21,9 @@ const NAME: &CStr = c"quorate.pace";
 
 /// The number of level 0 tables that triggers a compaction.
 pub(super) const COMPACT_FROM: u64 = 8;
-/// Pairs of a number of level 0 tables and the ratio of sleep to work that applies below that number. The further
-/// compaction falls behind the writes, the less it sleeps, so it finds its own balance. From the last number on it does
-/// not sleep at all, because RocksDB will soon slow down writes.
+/// How much a compaction sleeps. In each pair `(tables, ratio)`, `ratio` is the ratio of sleep to work while level 0
+/// has fewer than `tables` tables. So the further compaction falls behind the writes, the less it sleeps. From the last
+/// pair's number of tables on, it does not sleep at all, because RocksDB will soon slow down writes.
 const SLEEP_RATIOS: [(u64, u32); 4] = [(11, 7), (14, 3), (17, 2), (20, 1)];
 /// The number of level 0 tables at which RocksDB slows down writes. At `STOP_AT` it stops them.
 pub(super) const SLOW_DOWN_FROM: u64 = 28;
@@ -34,8 +34,8 @@ const IDLE_AFTER: Duration = Duration::from_millis(100);
 /// The minimum working time between two sleeps. It is long compared to a context switch, and short compared to the
 /// fsync and round trip that a request waits for anyway.
 const WORK_MIN: Duration = Duration::from_millis(1);
-/// The maximum sleep. Work only takes much longer than [`WORK_MIN`] when the thread was stalled, and that needs no
-/// compensation.
+/// The maximum length of one sleep. A period of work takes much longer than [`WORK_MIN`] only if the thread was
+/// stalled, and a stall should not cause a longer sleep.
 const SLEEP_MAX: Duration = Duration::from_millis(20);
 /// The clock is read after this many rows, or after `BYTES_PER_CLOCK_CHECK` bytes. Either takes a few tenths of a
 /// millisecond. Reading the clock for every row would cost more than some rows do.

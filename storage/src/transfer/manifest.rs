@@ -7,11 +7,12 @@ use std::path::Path;
 
 use bincode::{Decode, Encode};
 
-/// The number of 64 MiB files in a state of 4 TiB. A manifest with more is damaged or malicious.
+/// The maximum number of files in a manifest: enough for a state of 4 TiB in files of 64 MiB. A manifest with more is
+/// damaged or malicious.
 const FILES_MAX: usize = 1 << 16;
-/// 4 TiB.
+/// The maximum total size of a manifest's files: 4 TiB.
 const BYTES_MAX: u64 = 4 << 40;
-/// RocksDB's file names have about 20 characters.
+/// The maximum length of a file name. RocksDB's file names have about 20 characters.
 const NAME_BYTES_MAX: usize = 100;
 
 /// The files of a checkpoint, in the order in which they are sent.
@@ -81,7 +82,9 @@ impl Manifest {
                 )));
             }
             if is_excluded(name) {
-                return Err(refused(format!("the manifest names {name:?}, which is never sent")));
+                return Err(refused(format!(
+                    "the manifest names {name:?}, which is never sent as part of a snapshot"
+                )));
             }
             if !seen.insert(name.as_str()) {
                 return Err(refused(format!("the manifest names {name:?} twice")));

@@ -46,7 +46,7 @@ pub struct Chunk {
 }
 
 impl Chunk {
-    /// Creates a chunk and computes its checksum. `manifest_sum` is [`Manifest::sum`].
+    /// Creates a chunk and computes its checksum. `manifest_sum` is [`Manifest::checksum`].
     fn seal(manifest_sum: u32, file: u32, offset: u64, bytes: Vec<u8>) -> Self {
         let crc32 = checksum(manifest_sum, file, offset, &bytes);
         Self {

@@ -18,8 +18,8 @@ pub struct SnapshotWriter {
     dir: SnapshotDir,
     manifest: Manifest,
     manifest_sum: u32,
-    /// The index of the file that the next byte belongs to, at `offset`. `opened` is `None` before the file's first
-    /// byte.
+    /// The index of the file that is being written. The next byte goes to `offset` in that file. `opened` is `None`
+    /// until the file's first byte arrives.
     file: usize,
     offset: u64,
     opened: Option<File>,

@@ -45,7 +45,8 @@ pub(crate) fn canonical_value(text: &str) -> Result<String, String> {
 
 /// Applies a JSON Merge Patch (RFC 7396). Both texts must be canonical.
 pub(crate) fn merge(target: Option<&str>, patch: &str) -> Result<String, String> {
-    // An earlier patch may have moved `serde_json`'s reserved key to the front, where `parse` treats it specially.
+    // If `parse` fails, read the text with all keys as ordinary keys. An earlier patch may have moved `serde_json`'s
+    // reserved key to the front of an object, where `parse` treats it specially.
     let read = |text| parse(text).or_else(|_| object(canonical::canonicalize_literal(text)?));
     let (target, patch, mut merged) = (read(target.unwrap_or("{}"))?, read(patch)?, String::new());
     merge_objects(&mut target.0.as_str(), &mut patch.0.as_str(), &mut merged);

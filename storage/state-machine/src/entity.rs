@@ -11,7 +11,8 @@ use crate::ids::{FencingToken, Revision, RoomId, Seq, UserId};
 pub enum UserRole {
     #[default]
     User,
-    /// A program, such as a bot. It has a user's rights and may also use the bus.
+    /// A program, such as a bot. It has a user's rights and may also use the bus (the APIs for services, such as the
+    /// change feed).
     Service,
     /// An administrator, who has the same rights as root.
     Admin,

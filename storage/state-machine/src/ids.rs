@@ -17,7 +17,8 @@ macro_rules! id {
 }
 
 id!(
-    /// Identifies a space, the unit of placement for rooms, users and locks. The only space is [`SpaceId::MAIN`].
+    /// Identifies a space: a partition of the store that holds rooms, users and locks. The only space is
+    /// [`SpaceId::MAIN`].
     SpaceId(u32)
 );
 id!(

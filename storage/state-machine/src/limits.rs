@@ -55,7 +55,8 @@ pub const DEDUP_TTL_MS: u64 = 24 * 60 * 60 * 1000;
 /// the table stays below 2 GB on disk. This allows 185 new keys per second all day. At the limit, new keys are refused
 /// as rate limited, and no key is deleted early.
 pub const DEDUP_RECORDS_MAX: u64 = 16_000_000;
-/// The maximum number of expired records that one command sweeps. A command adds at most one, so the table can shrink.
+/// The maximum number of expired idempotency records that one command deletes. A command adds at most one record, so
+/// the table can shrink.
 pub const DEDUP_SWEPT_MAX: usize = 4;
 
 /// The range of a lock's ttl. With a shorter ttl, renewals over a network would be unreliable. With a longer one, a
@@ -99,7 +100,7 @@ pub const SUBJECT_BYTES_MAX: usize = 255;
 /// The maximum number of earlier texts of one message. At the limit, an edit is refused as a conflict.
 pub const MESSAGE_REVISIONS_MAX: usize = 1000;
 
-/// The maximum number of expired items that one tick sweeps. It bounds the time to apply the tick.
+/// The maximum number of expired items that one `Tick` command removes. It bounds the time to apply the command.
 pub const TICK_SWEPT_MAX: usize = 256;
 
 const _: () = assert!(LOCK_WAITERS_LISTED_MAX <= LOCK_WAITERS_MAX as usize);

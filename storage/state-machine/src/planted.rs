@@ -19,7 +19,7 @@
 
 use crate::engine::keys::{KeyGroup, at};
 
-/// A bug that can be planted.
+/// A bug that tests can switch on deliberately, to check that they detect it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Bug {

@@ -54,7 +54,8 @@ pub struct Failover {
     pub rounds: usize,
     /// Sends per second. This also sets the resolution of the measured gaps.
     pub per_second: f64,
-    /// The length of the undisturbed periods before each disturbance and after each recovery.
+    /// The length of the calm periods, in which all nodes run normally. There is one before the leader is taken out of
+    /// service and one after each recovery.
     pub calm: Duration,
     /// The time limit for writes to be acknowledged again, and for all nodes to be ready again.
     pub recover_within: Duration,

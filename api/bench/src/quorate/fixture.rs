@@ -30,7 +30,7 @@ pub struct FixtureSpec {
     /// The number of users to create. All are members of every room, and the clients act as them in turn. With 0, all
     /// requests use the client's own identity.
     pub members: usize,
-    /// The number of messages sent to each room before the run. Message `seq` has text number `seq`.
+    /// The number of messages sent to each room before the run. Each message's text is generated from its seq.
     pub messages: u64,
     pub text_bytes: usize,
 }
@@ -86,7 +86,7 @@ impl Fixture {
         }
     }
 
-    /// Returns a stage without rooms or users, which only provides unique names.
+    /// Returns a fixture without rooms or users, which only provides unique names.
     pub fn empty(client: &Client, prefix: &str) -> Self {
         Self {
             client: client.clone(),

@@ -42,7 +42,7 @@ pub struct HttpOptions {
     /// The client URLs of the nodes. Clients are spread over them.
     pub nodes: Vec<String>,
     pub token: Option<String>,
-    /// The user to act as in open mode, for requests that name no other user.
+    /// The user to act as if authentication is off (`--auth open`), for requests that name no other user.
     pub user: Option<String>,
     pub protocol: Protocol,
     /// For HTTP/1.1, the maximum number of connections; a request waits if all are busy. For HTTP/2, the exact number
@@ -160,7 +160,8 @@ impl Http {
         self.nodes.len()
     }
 
-    /// Returns the request headers, including the acting user of open mode if there is one.
+    /// Returns the request headers. If authentication is off (`--auth open`), they name the user to act as, if there is
+    /// one.
     pub(crate) fn headers(&self, user: Option<&str>) -> HeaderMap {
         let mut headers = self.headers.clone();
         if let Some(user) = user.or(self.user.as_deref()) {
@@ -244,7 +245,7 @@ fn check_status(answer: Response) -> Result<Bytes, Fault> {
     }
 }
 
-/// Converts an error response to a fault, using the problem's code or else the HTTP status.
+/// Converts an error response to a `Fault`, using the error code in its body or else the HTTP status.
 pub(crate) fn refusal_fault(status: StatusCode, body: &[u8]) -> Fault {
     match serde_json::from_slice::<Problem>(body) {
         Ok(problem) => Fault::code(problem.code),

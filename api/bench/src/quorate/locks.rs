@@ -24,7 +24,7 @@ const TTL: Duration = Duration::from_secs(10);
 
 const KINDS: [&str; 2] = ["hand-over", "acquire"];
 const HAND_OVER: usize = 0;
-/// The kind for a lock that was free. Its latency is the duration of the call.
+/// The index in `KINDS` for acquiring a lock that was free. The recorded latency is the duration of the call.
 const ACQUIRE: usize = 1;
 
 /// The `locks` workload. Each client of the plan is an owner, and the owners are spread over the locks.

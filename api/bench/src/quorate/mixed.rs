@@ -23,8 +23,9 @@ use crate::run::run;
 use crate::target::{Call, Done, Fault, Target, VerifyError};
 
 const KINDS: [&str; 4] = ["poll", "look", "page", "send"];
-/// The weight of each kind, in tenths of a percent of Zulip's requests. Polls stand in for events, reads of a room for
-/// presence, uploads and opening the application, and pages for history. Marking messages is left out.
+/// The weight of each kind of operation, in tenths of a percent of Zulip's requests. Polls replace Zulip's event
+/// requests. Reads of a room replace presence, uploads and opening the application. Page reads replace history
+/// requests. Marking messages is left out.
 const WEIGHTS: [u64; 4] = [440, 413, 30, 5];
 const PAGE: u32 = 50;
 

@@ -51,7 +51,7 @@ enum PreparedTransport {
     },
     Sockets {
         sockets: Arc<Sockets>,
-        /// For each room, the start of a frame up to the id.
+        /// For each room, the constant start of a WebSocket frame, which the request id follows.
         heads: Vec<String>,
     },
 }
@@ -83,7 +83,7 @@ impl PreparedTransport {
     }
 }
 
-/// The room, seq and text number of an acknowledged message.
+/// An acknowledged message: its room, its seq, and the number from which its text was generated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SentMessage {
     room: usize,
@@ -154,7 +154,7 @@ impl Senders {
                 let mut frame =
                     BytesMut::with_capacity(head.len() + self.texts.capacity_for(content) + FRAME_EXTRA_BYTES);
                 frame.put_slice(head);
-                // No two operations of a run have the same number.
+                // The operation number can serve as the request id, because it is unique within the run.
                 let id = call.number;
                 write!(frame, "{id}\",").expect("writing to memory cannot fail");
                 if let Some(key) = key {

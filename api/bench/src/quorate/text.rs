@@ -9,15 +9,15 @@ use super::scatter;
 /// The number of hexadecimal digits at the start of a text. A shorter text has only the last digits.
 const DIGITS: usize = 16;
 
-/// The messages of one request, identified by their text numbers.
+/// The messages of one request, given as the numbers from which their texts are generated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Content {
     Message(u64),
     Batch { first: u64, count: u64 },
 }
 
-/// The size of the generated prose from which texts are cut. It is large enough that texts in the same compression
-/// block of a table rarely overlap.
+/// The size of the generated prose from which texts are cut. It is large enough that texts which the store compresses
+/// together rarely overlap, which would make them compress too well.
 const PROSE_BYTES: usize = 1 << 20;
 
 /// The number of invented words. As in a natural language, a few are frequent and most are rare.

@@ -52,7 +52,9 @@ impl Setup {
             Nodes::Followers => url_of(false),
         };
         if nodes.is_empty() {
-            return Err(Failure::no_leader("no node has the role that --nodes selects".into()));
+            return Err(Failure::no_leader(
+                "no node has the role (leader or follower) that --nodes selects: check `quorate status`".into(),
+            ));
         }
         let protocol = aim.http.into();
         let connections = aim.connections.map(|connections| connections as usize);
@@ -94,7 +96,7 @@ impl Setup {
         Ok(Arc::new(stage.map_err(client_failure)?))
     }
 
-    /// Returns an empty stage, for a workload that needs no rooms.
+    /// Returns a fixture without test data, for a workload that needs no rooms.
     pub(super) fn no_test_data(&self) -> Fixture {
         Fixture::empty(&self.client, &self.prefix)
     }

@@ -197,8 +197,8 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
         };
         printer.warn(code, notice.to_string());
     };
-    // Handling one room at a time preserves the store's order. A failure to print is not caused by the change, so the
-    // change is redelivered without a delay.
+    // Handle one room at a time, so that changes are printed in the store's order. Use no retry delay, because a
+    // failure to print is not caused by the change itself.
     let member = quorate_client::Consumer::new(client, group)
         .rooms_at_once(1)
         .retry_delay(Duration::ZERO, Duration::ZERO)

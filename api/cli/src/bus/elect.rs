@@ -91,7 +91,7 @@ impl Elect {
             return until_ctrl_c(self.follow(&client, output)).await;
         }
         if self.ttl < TTL_MIN {
-            return Err(Failure::Usage("elect needs a ttl of at least 1 s".into()));
+            return Err(Failure::Usage("`quorate elect` needs a --ttl of at least 1 s".into()));
         }
         Box::pin(self.campaign(&client, output)).await
     }
@@ -118,7 +118,7 @@ impl Elect {
         };
         let bounds = LeaseTiming::from_ttl(self.ttl);
         let quickly = client.with_times(RELEASE_TIMEOUT, RELEASE_TIMEOUT);
-        // If the command exits without withdrawing its candidate, here or below, the candidate expires after its ttl.
+        // Early returns here and below do not withdraw the candidate from the election. It then expires after its ttl.
         let candidacy = tokio::select! {
             biased;
             entered = Candidacy::enter(client, &self.election, &id, terms.clone()) => entered?,
@@ -227,7 +227,9 @@ async fn watch_for_loss(client: Client, election: String, token: u64, news: mpsc
         }
     }
     let _ = news
-        .send(RenewalResult::Lost(format!("the lead of \"{election}\" is lost")))
+        .send(RenewalResult::Lost(format!(
+            "the lead of \"{election}\" is lost: this candidate is no longer the election's leader"
+        )))
         .await;
 }
 

@@ -84,7 +84,7 @@ pub(crate) fn line(message: &Message) -> String {
         (None, Some(seq)) => format!("(re {seq}) "),
         (None, None) => String::new(),
     };
-    // Earlier edits of a redacted message are irrelevant.
+    // Do not mark a redacted message as edited.
     let edited = if message.edited_at.is_some() && message.text.is_some() {
         " (edited)"
     } else {

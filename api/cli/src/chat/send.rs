@@ -111,7 +111,8 @@ impl Send {
         let key = key.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
         let mut message = self.message(text, self.client_id.clone());
         for (number, source) in sources.iter().enumerate() {
-            // Derive each upload's key from the message's key, so that a retry gets the same file ids and message.
+            // Derive each upload's idempotency key from the message's idempotency key, so that a retry produces the
+            // same file ids and the same message.
             let own_key = Digest(Sha256::digest(format!("{key} {number}")).into()).to_string();
             let uploaded = file::upload(&client.with_key(&own_key)?, source).await;
             message.files.push(uploaded?.id);

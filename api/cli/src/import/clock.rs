@@ -72,8 +72,8 @@ impl Clock {
                 None => self.seconds - self.seconds.rem_euclid(DAY),
             };
             self.seconds = ahead + shown;
-            // Programs with a 12-hour clock still use 24-hour times in dated lines, so the next line cannot be compared
-            // with this one.
+            // A program with a 12-hour clock still writes 24-hour times in lines that have a date. So after such a
+            // line, forget its time, which cannot be compared with the next line's.
             self.previous = (stamp.day.is_none() || self.hours == ClockKind::TwentyFour).then_some(shown);
         }
         let midnight = self.date.to_datetime(Time::midnight());

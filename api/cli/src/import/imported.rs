@@ -8,7 +8,8 @@ use quorate_client::wire::Message;
 
 use super::nick::user_name;
 
-/// The sender and text parsed from a line. Earlier builds parsed some lines differently, so a line can have several.
+/// The sender and text parsed from a line. One line can have several `ParsedLine`s, because earlier builds parsed some
+/// lines differently.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ParsedLine<'a> {
     pub(crate) sender: &'a str,
@@ -19,7 +20,8 @@ pub(crate) struct ParsedLine<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct ImportedLines {
     lines: HashMap<u64, ImportedLine>,
-    /// The number and stored message of the last imported line. Earlier builds could import a half-written last line.
+    /// The line number and stored message of the last imported line. The whole message is kept for comparison, because
+    /// earlier builds could import a half-written last line.
     last: Option<(u64, Message)>,
 }
 

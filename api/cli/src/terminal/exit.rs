@@ -119,7 +119,9 @@ impl Failure {
             Failure::Local(error) => format!("{error:#}"),
             Failure::WithHint { failure, hint } => format!("{}; {hint}", failure.text()),
             Failure::Exit(_) | Failure::StdoutClosed => String::new(),
-            Failure::OutputFailed(error) => format!("done, but failed to write the answer to standard output: {error}"),
+            Failure::OutputFailed(error) => {
+                format!("the command succeeded, but failed to write the answer to standard output: {error}")
+            }
         }
     }
 
@@ -255,7 +257,7 @@ fn without_secrets(error: &clap::Error, args: &[String]) -> String {
         ErrorKind::InvalidSubcommand => (context(ContextKind::InvalidSubcommand), false),
         kind => (context(ContextKind::InvalidValue), kind == ErrorKind::TooManyValues),
     };
-    // A password has no recognisable form, so treat any surplus argument as one.
+    // A password has no recognisable form. So if the command takes a password, treat any surplus argument as a secret.
     let takes_password = args.iter().any(|arg| arg == "login" || arg.contains("password"));
     let is_secret = could_be_secret(refused)
         || (is_surplus && takes_password)

@@ -10,14 +10,15 @@ use quorate_client::secret;
 use super::exit::Failure;
 use super::output::Output;
 
-/// The maximum number of bytes to read. It exceeds the store's limit, so that the store refuses an overlong password.
+/// The maximum number of bytes to read. It is above the server's limit for passwords, so that an overlong password is
+/// refused by the server instead of being silently cut off here.
 const LINE_BYTES_MAX: u64 = 8 << 10;
 
 /// One line of input, without its line ending. Spaces are part of the password.
 pub(crate) struct Password {
     pub(crate) text: String,
-    /// The password prefixed with the input's byte order mark, if it has one. Earlier releases set passwords in this
-    /// form.
+    /// The password with the input's byte order mark (BOM) in front, or `None` if the input had no BOM. Sign-in tries
+    /// this form too, because passwords that were set with earlier releases include the BOM.
     pub(crate) with_bom: Option<String>,
 }
 
@@ -29,7 +30,7 @@ pub(crate) fn read() -> Result<Password, Failure> {
     };
     let line = read_line(stdin.lock());
     if silent.is_some() {
-        // The newline that the user typed was not echoed.
+        // Print a newline, because the one that the user typed was not echoed.
         eprintln!();
     }
     line
@@ -59,7 +60,7 @@ fn read_line(input: impl BufRead) -> Result<Password, Failure> {
     }
     let decoded = secret::decoded(&bytes);
     let text =
-        std::str::from_utf8(&decoded).map_err(|_| failed(anyhow::anyhow!("it is not text: save it as UTF-8")))?;
+        std::str::from_utf8(&decoded).map_err(|_| failed(anyhow::anyhow!("the file is not text: save it as UTF-8")))?;
     let line = text.split('\n').next().unwrap_or_default();
     let line = line.strip_suffix('\r').unwrap_or(line);
     if line.is_empty() {

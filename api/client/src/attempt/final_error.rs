@@ -29,7 +29,8 @@ fn outcome_unknown(request: &Request, detail: String) -> Error {
     Error::OutcomeUnknown { key, detail }
 }
 
-/// The last failure of each node. With one entry per node, the route's limit on nodes bounds its size.
+/// The last failure of each node. It has one entry per node, so it is bounded by the number of nodes that a client can
+/// know.
 #[derive(Default)]
 pub(super) struct LastFailures(Vec<(usize, Retry)>);
 
@@ -66,7 +67,7 @@ pub(super) fn give_up(request: &Request, words: LastFailures, uncertain: bool, d
     let detail = if detail.is_empty() {
         within
     } else if untrusted {
-        // More time would not have helped.
+        // Do not mention the time limit, because more time would not fix a rejected certificate.
         detail
     } else {
         format!("{within}: {detail}")

@@ -65,7 +65,8 @@ impl Client {
             breaker.admit().map_err(|open| unavailable(open.to_string()))?;
         }
         let performed = self.perform(request, take).await;
-        // If the caller's deadline cuts a wait short, the nodes are not at fault.
+        // If the caller's deadline ends before `request.wait` does, a time-out is not the nodes' fault. The breaker
+        // must not count it.
         let cuts_wait = self.limits.end(now + request.wait) < now + request.wait;
         match (breaker, &performed) {
             (None, _) | (_, Err(Error::Invalid(_))) => {}

@@ -14,13 +14,15 @@ use crate::error::Error;
 
 /// The header that names the node that a request is for, so that other nodes can refuse it.
 const FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
-/// The number of responses from wrong nodes behind a load balancer after which the next URL is tried. A random choice
-/// among five nodes misses this often in fewer than one in a million calls.
+/// The number of responses from wrong nodes behind a load balancer after which the next URL is tried. With a random
+/// choice among five nodes, the chance of this many misses in a row is below one in a million.
 const MISSES_MAX: u32 = 64;
-/// The limit on misses for a URL at which only one node has ever responded. A random choice between two nodes picks the
-/// same one this often in fewer than one in a million calls.
+/// The number of responses from a wrong node after which the next URL is tried, if only one node has ever responded at
+/// this URL. A load balancer that chooses randomly between two nodes has a chance below one in a million of picking the
+/// same one this many times.
 const MISSES_AT_ONE_NODE_MAX: u32 = 20;
-/// The maximum random pause between tries. It keeps parallel requests from falling into step with a round robin.
+/// The maximum random pause between tries. Without it, parallel requests could match the cycle of a round-robin load
+/// balancer and always reach the wrong node.
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 
 impl Client {
@@ -33,7 +35,8 @@ impl Client {
         for (index, url) in urls {
             let error = match self.request_node_at(node, index, &url, request).await {
                 Ok((response, body)) => {
-                    // A proxy may refuse what the node's own URL serves, such as `/metrics`.
+                    // If the error comes from a proxy, try the next URL. A proxy may block paths that the node's own
+                    // URL serves, such as `/metrics`.
                     let is_of_proxy = hints(response.headers()).node.is_none();
                     match outcome(request, response, body) {
                         Err(error) if is_of_proxy => error,
@@ -47,7 +50,7 @@ impl Client {
             };
             failed.get_or_insert(error);
         }
-        Err(failed.unwrap_or_else(|| Error::Invalid(format!("the URL of node {node} is not known"))))
+        Err(failed.unwrap_or_else(|| Error::Invalid(format!("the client does not know the URL of node {node}"))))
     }
 
     async fn request_node_at(
@@ -68,7 +71,8 @@ impl Client {
                 .headers(self.identity.clone())
                 .header(FOR_NODE, node);
             if misses > 0 {
-                // A TCP load balancer picks another node only for another connection.
+                // Close the connection after this request, because a TCP load balancer picks another node only for a
+                // new connection.
                 builder = builder.header(CONNECTION, HeaderValue::from_static("close"));
             }
             let sent = tokio::time::timeout(silence_max, builder.send()).await;
@@ -83,7 +87,7 @@ impl Client {
                 }
             };
             let last = match (hints.node, response.status().as_u16()) {
-                (Some(other), _) if other != node => format!("node {other} answered the last one"),
+                (Some(other), _) if other != node => format!("the last request was answered by node {other} instead"),
                 // The load balancer has picked a node that is down.
                 (None, status @ 502..=504) => {
                     format!("the last status was {status}")
@@ -93,7 +97,8 @@ impl Client {
             misses += 1;
             if misses >= misses_max || began.elapsed() >= self.options.deadline {
                 return Err(format!(
-                    "node {node} answered none of {misses} requests to this URL; {last}"
+                    "node {node} answered none of {misses} requests to this URL (a load balancer may be sending them \
+                     to other nodes); {last}"
                 ));
             }
             tokio::time::sleep(PAUSE_MAX.mul_f64(rand::random_range(0.0..=1.0))).await;

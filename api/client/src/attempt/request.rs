@@ -35,8 +35,9 @@ enum RetryPolicy {
     Idempotent,
     /// Like `Idempotent`, but a successful attempt invalidates the token, so a retry gets 401.
     SignOut,
-    /// A lock renewal. Repeating it is harmless, and "not held with this token" is conclusive even after an uncertain
-    /// attempt. It has no key, because the cluster would store a new one every few seconds, each for a day.
+    /// A lock renewal, which is safe to repeat. The refusal "not held with this token" is final even if an earlier
+    /// attempt's outcome is unknown. A renewal has no idempotency key, because the cluster would store a new key every
+    /// few seconds, each for a day.
     Renewal,
     /// A lock release. After a successful attempt, a retry finds that the lock is not held.
     Release,
@@ -176,10 +177,12 @@ impl Request {
         uncertain && status == gone
     }
 
-    /// Returns whether a refusal with this status is conclusive, even after an attempt that may have been applied.
+    /// Returns whether a refusal with this status is the final result, even if an earlier attempt may have been
+    /// applied.
     pub(super) fn is_conclusive(&self, status: u16) -> bool {
         match self.retry_policy {
-            // The node sends these statuses before it looks up the key, so they say nothing about the earlier attempt.
+            // The node sends these statuses before it looks up the idempotency key, so they do not show whether the
+            // earlier attempt was applied.
             RetryPolicy::Keyed(_) => !matches!(status, 400 | 401 | 405 | 413 | 415),
             RetryPolicy::Renewal => matches!(status, 404 | 412),
             _ => false,

@@ -30,7 +30,7 @@ pub struct Cluster {
     pub leader: Option<u64>,
     pub term: u64,
     /// The number of further voter failures that the cluster can survive. Only voters that respond and are up to date
-    /// are counted.
+    /// count as working.
     pub failures_tolerated: u64,
     /// The membership changes that are in progress or have recently ended.
     pub changes: Vec<Change>,
@@ -48,8 +48,8 @@ pub struct ClusterNode {
     pub last_log: u64,
     pub applied: u64,
     pub lag: u64,
-    /// The reason that the node gives for not counting towards `failures_tolerated`, such as being behind or being
-    /// refused by its peers.
+    /// The reason why this node does not count towards `failures_tolerated`, as the node reports it. For example, it is
+    /// behind or its peers refuse it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 }

@@ -75,7 +75,8 @@ impl Work {
         if self.abandoned {
             return;
         }
-        // The store redelivers a change only after its room's earlier deliveries have ended, so drop those.
+        // If a change is redelivered, the store has already ended the earlier deliveries of its room. Drop any of those
+        // that are still waiting here.
         let repeated = deliveries
             .iter()
             .filter(|new| new.attempt > 1 && !is_of_deleted_room(new));
@@ -123,8 +124,8 @@ impl Work {
             self.acks.push(ticket.id);
             return;
         };
-        // A nack also returns the room's later deliveries, so drop those of this batch. Keep later batches, which start
-        // again from this change.
+        // A nack makes the store redeliver the room's later changes too, so drop that room's remaining deliveries of
+        // this batch. Keep later batches, because they start again from the failed change.
         self.waiting.retain(|Waiting { delivery, batch, .. }| {
             (*batch, &delivery.change.room, is_of_deleted_room(delivery))
                 != (ticket.batch, &ticket.room, ticket.of_deleted_room)
@@ -147,7 +148,7 @@ impl Work {
         (!acks.is_empty() || !nacks.is_empty()).then_some(Receipts { acks, nacks })
     }
 
-    /// Puts receipts that the store may not have received back at the front of the queue.
+    /// Puts acks and nacks back at the front of the queue, because the store may not have received them.
     pub(super) fn put_back(&mut self, Receipts { acks, nacks }: Receipts) {
         self.acks.splice(..0, acks);
         self.nacks.splice(..0, nacks);
@@ -162,8 +163,8 @@ impl Work {
     }
 }
 
-/// Returns whether the change is from a deleted room. It has no room name, but the store orders it separately from the
-/// changes outside rooms.
+/// Returns whether the change is from a deleted room. Such a change has no room name, but the store orders it
+/// separately from the changes outside rooms.
 fn is_of_deleted_room(delivery: &Delivery) -> bool {
     delivery.change.gone && delivery.change.room.is_none()
 }

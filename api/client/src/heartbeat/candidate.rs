@@ -114,7 +114,9 @@ impl Candidacy {
                 }
             }
             if state.changed().await.is_err() {
-                return Err(unavailable("the heartbeats have ended".into()));
+                return Err(unavailable(
+                    "the background task that sends this candidate's heartbeats has stopped".into(),
+                ));
             }
         }
     }
@@ -164,7 +166,8 @@ impl Heartbeats {
                 biased;
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(due.into()) => {}
-                // An event may be stale, so it can only end a term. Only a heartbeat's response starts one.
+                // A stream event may be stale, so it can only end this candidate's leadership. Only the response to a
+                // heartbeat can start it.
                 () = self.leadership_changed(&mut watch, token, seen_rev) => standing.send_modify(|standing| standing.term = None),
             }
             let asked = Instant::now();

@@ -59,10 +59,9 @@ impl Registration {
     pub async fn refused(&self) -> Error {
         let mut state = self.task.state.clone();
         let failure = state.wait_for(|failure| failure.as_ref().is_some_and(is_final)).await;
-        failure
-            .ok()
-            .and_then(|failure| failure.clone())
-            .unwrap_or_else(|| unavailable("the heartbeats have ended".into()))
+        failure.ok().and_then(|failure| failure.clone()).unwrap_or_else(|| {
+            unavailable("the background task that sends this candidate's heartbeats has stopped".into())
+        })
     }
 
     /// Stops the heartbeats and removes the instance immediately.

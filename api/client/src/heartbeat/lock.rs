@@ -79,7 +79,7 @@ impl RenewingLock {
         let hold = state.wait_for(|hold| hold.lost.is_some()).await;
         hold.ok()
             .and_then(|hold| hold.lost.clone())
-            .unwrap_or_else(|| unavailable("the renewals have ended".into()))
+            .unwrap_or_else(|| unavailable("the background task that renews the lock has stopped".into()))
     }
 
     /// Releases the lock. The call is refused with `lock_lost` if the lock was already lost.

@@ -28,7 +28,7 @@ pub(super) struct Driver {
     sends: mpsc::Receiver<QueuedSend>,
     /// The unfinished sends by id, which is the order in which they were made.
     pending: BTreeMap<u64, Pending>,
-    /// Whether all handles have been dropped, so that no more orders can arrive.
+    /// Whether all `Socket` handles have been dropped, so that no more sends can arrive.
     is_closed: bool,
 }
 

@@ -90,7 +90,7 @@ fn bare_name(name: &str) -> &str {
 fn describe_alert(alert: AlertDescription) -> String {
     let why = match alert {
         AlertDescription::CertificateExpired => "it has expired, or is not valid yet",
-        AlertDescription::UnknownCA => "it does not trust the authority (CA) that has issued it",
+        AlertDescription::UnknownCA => "the other side does not trust the authority (CA) that issued the certificate",
         AlertDescription::BadCertificate => "it is damaged, or was issued for someone else",
         AlertDescription::CertificateRevoked => "it was revoked",
         AlertDescription::UnsupportedCertificate => "it has the wrong extended key usage",

@@ -14,8 +14,8 @@ pub fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String>
     let text = cleaned(file);
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let missing = match text.contains("PRIVATE KEY-----") {
-        true => "there is no certificate in it, only a private key: are the two files swapped?",
-        false => "there is no certificate in it (-----BEGIN CERTIFICATE-----)",
+        true => "the file has no certificate, only a private key: are the two files swapped?",
+        false => "the file has no certificate: expected a line -----BEGIN CERTIFICATE-----",
     };
     match found {
         Ok(found) if found.is_empty() => Err(cause(file, &text, &Error::NoItemsFound, missing)),
@@ -35,9 +35,9 @@ pub fn private_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
         );
     }
     let missing = if text.contains("BEGIN OPENSSH") {
-        "it is a key for SSH, not for TLS"
+        "the file holds a key for SSH, not for TLS"
     } else if text.contains("BEGIN CERTIFICATE") {
-        "there is no private key in it, only a certificate: are the two files swapped?"
+        "the file has no private key, only a certificate: are the two files swapped?"
     } else {
         "there is no private key in it (-----BEGIN PRIVATE KEY-----)"
     };
@@ -54,20 +54,21 @@ fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
     };
     let cause = match error {
         _ if file.starts_with(&[0x30]) && std::str::from_utf8(file).is_err() => {
-            "it is in a binary form (DER or PKCS#12): convert it to PEM (openssl x509 or pkey with -inform der, or \
-             openssl pkcs12 -nodes)"
+            "the file is in a binary form (DER or PKCS#12): convert it to PEM (openssl x509 or pkey with \
+             -inform der, or openssl pkcs12 -nodes)"
         }
         _ if text.lines().any(goes_on) => {
-            "it has lost its line ends, as happens in JSON or in a variable without quotes: copy the original file again"
+            "the file has lost its line ends, as happens in JSON or in a variable without quotes: copy the \
+             original file again"
         }
         // This is `-----BEGIN` in base64.
         _ if text.starts_with("LS0tLS1CRUdJT") => "the whole file is encoded in base64: decode it (base64 -d)",
         Error::NoItemsFound => missing,
-        Error::MissingSectionEnd { .. } => "it is damaged or half-written: an END line is missing",
+        Error::MissingSectionEnd { .. } => "the file is damaged or half-written: an END line is missing",
         Error::IllegalSectionStart { .. } => {
-            "it is damaged or half-written: a BEGIN line does not end with five dashes"
+            "the file is damaged or half-written: a BEGIN line does not end with five dashes"
         }
-        _ => "it is damaged or half-written: the text between BEGIN and END is not base64",
+        _ => "the file is damaged or half-written: the text between BEGIN and END is not base64",
     };
     cause.to_owned()
 }

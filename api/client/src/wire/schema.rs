@@ -153,7 +153,7 @@ words! {
     }
 }
 
-// The value types of the bus (docs/BUS.md).
+// The value types of the change feed and the other features for backend services (docs/BUS.md).
 words! {
     /// Where to begin: `now`, `start` (the oldest change that is kept), or the position from an earlier response.
     StartPosition {

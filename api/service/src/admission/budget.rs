@@ -1,8 +1,9 @@
 //! Limits the bytes that a node holds in memory for its callers, in total and per caller.
 //!
-//! Small requests count only against the total, so that they need no look-up of their caller. Large requests together
-//! get three quarters of the total, and those of one caller a quarter. Two exceptions let every valid request succeed:
-//! a body that has one of these limits to itself may exceed it, and an oversized response counts as a quarter.
+//! Small requests count only against the total, so that their caller need not be looked up. Large requests together get
+//! three quarters of the total, and those of one caller a quarter. Two exceptions let every valid request succeed. A
+//! body may exceed one of these limits if nothing else counts against that limit. A response larger than a quarter
+//! counts as only a quarter.
 //!
 //! Streams are not refused. They wait until there is space, and then count the bytes that they have read.
 
@@ -17,15 +18,17 @@ use crate::config::Limits;
 use crate::error::{Error, Kind};
 use crate::metrics::Metrics;
 
-/// A longer body or response is "large": it counts against its caller's share and is processed off the runtime's worker
-/// threads.
+/// A body or response above this size is "large". It counts against its caller's memory limit and is processed off the
+/// runtime's worker threads.
 pub const LARGE_BYTES: usize = 32 << 10;
-/// The number of extra copies of a body until the response is sent: the command, and the command's encoding.
+/// The number of extra copies of a request body that exist until the response is sent: one in the command, and one in
+/// the encoded command.
 pub const BODY_COPIES: usize = 2;
-/// The maximum number of concurrent responses that exceed a caller's quarter, at most one per caller. The largest page
-/// is 220 MiB.
+/// The maximum number of concurrent responses that exceed the per-caller limit (a quarter of the budget). Each caller
+/// may have only one. The largest possible response is a page of 220 MiB.
 const OVERSIZED_ANSWERS_MAX: usize = 2;
-/// A caller's streams wait while the caller holds 1/32 of the budget. So it takes eight callers to block all streams.
+/// A caller's streams pause while that caller holds 1/32 of the budget. All streams together get a quarter, so it takes
+/// eight callers to block them all.
 const CALLER_STREAMS_DIVISOR: usize = 32;
 
 /// A limit on the bytes that a node holds for either request bodies or responses.
@@ -33,14 +36,15 @@ const CALLER_STREAMS_DIVISOR: usize = 32;
 pub struct Budget(Arc<Inner>);
 
 struct Inner {
-    /// Held for a few additions, never across an await.
+    /// This mutex is held only to update the counters, never across an await.
     used: Mutex<Used>,
     bytes_max: usize,
-    /// The maximum number of oversized shares. If 0, a share that exceeds a quarter counts in full.
+    /// The maximum number of reservations that may exceed a quarter of the budget while counting as only a quarter. If
+    /// 0, every reservation counts in full.
     oversized_max: usize,
     /// Wakes the streams that wait for space.
     freed: Notify,
-    /// One permit. See [`Budget::grow_expanded`].
+    /// A single permit, held by the one body that may expand far beyond the size limit. See [`Budget::grow_expanded`].
     expanded: Arc<Semaphore>,
     refused: IntCounter,
     what: &'static str,
@@ -75,8 +79,8 @@ pub struct Share {
 pub enum Events {
     /// Events that were built or copied for this stream.
     Own,
-    /// Events that all readers of a room share. They count only against the caller's share, so that many readers do not
-    /// fill the budget.
+    /// Events that all readers of a room share. They count against the caller's limit but not the node's total, so that
+    /// many readers do not fill the budget.
     Shared,
 }
 
@@ -197,8 +201,8 @@ impl Budget {
         share.bytes += more;
     }
 
-    /// Like `grow`, but also counts `copies` copies for a large request. The copies count only up to a caller's
-    /// quarter, so that they alone never cause the refusal of a request that fits.
+    /// Like `grow`, but also counts `copies` copies of a large request. The copies count only up to the per-caller
+    /// limit (a quarter of the budget), so that they alone never get a request refused.
     pub fn grow_with_copies(&self, share: &mut Share, bytes: usize, copies: usize) -> Result<(), Error> {
         let copies = if share.is_large { copies } else { 0 };
         let with_copies = bytes.saturating_mul(1 + copies).min(self.0.bytes_max / 4);
@@ -217,7 +221,10 @@ impl Budget {
 
     fn refuse(&self, whose: &str) -> Error {
         self.0.refused.inc();
-        let detail = format!("this node holds too many bytes of {}{whose} already", self.0.what);
+        let detail = format!(
+            "this node already holds too many bytes of {}{whose}: try again later",
+            self.0.what
+        );
         Error::new(Kind::Overloaded, detail)
     }
 

@@ -1,5 +1,5 @@
-//! Shares the permits for expensive work among callers. One caller gets at most half of them. Its other requests wait
-//! in its own queue, so another caller waits behind only a few of them.
+//! Divides the permits for expensive work fairly among callers. One caller gets at most half of the permits. That
+//! caller's further requests wait in a queue of their own, so other callers wait behind only a few of them.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, Weak};
@@ -11,8 +11,8 @@ use crate::admission::rate_key::RateKey;
 pub(crate) struct CallerPermits {
     all: Arc<Semaphore>,
     of_one_caller: usize,
-    /// The queue of each caller; `None` is root. Idle callers are removed before the map grows. Held for a look-up,
-    /// never across an await.
+    /// The queue of each caller; `None` is root. Idle callers are removed before the map grows. The mutex is held only
+    /// briefly, never across an await.
     callers: Mutex<HashMap<Option<RateKey>, Weak<Semaphore>>>,
 }
 

@@ -43,7 +43,8 @@ fn client_address(peer: IpAddr, headers: &HeaderMap, trusted: &[IpNet]) -> IpAdd
     match (by(X_FORWARDED_FOR, x_forwarded_for), by(FORWARDED, forwarded)) {
         (None, None) => peer,
         (Some(client), None) | (None, Some(client)) => client,
-        // The proxy writes only one of the two headers, and may pass on the other as the client forged it.
+        // Both headers are present. The proxy writes only one of them, and the client may have forged the other, so
+        // trust them only if they agree.
         (Some(one), Some(other)) => {
             if one == other {
                 one

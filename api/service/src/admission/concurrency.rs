@@ -92,16 +92,17 @@ struct Pool {
     free: Arc<Semaphore>,
     taken: IntGauge,
     refused: IntCounter,
-    /// Per-caller limits apply once no more than this many permits are free.
+    /// The number of permits to which per-caller limits apply. The limits take effect once at most this many permits
+    /// are free.
     shared: usize,
     counts: Counts,
 }
 
-/// The number of shared permits that each caller holds. There are never more entries than permits. The lock is held for
-/// one lookup, never across an await.
+/// The number of permits that each caller holds under the per-caller limit. There are never more entries than permits.
+/// The lock is held for one lookup, never across an await.
 type Counts = Arc<Mutex<HashMap<RateKey, usize>>>;
 
-/// The minimum number of callers that it takes to use up the shared permits.
+/// One caller may hold at most `1 / CALLERS_MIN` of the permits to which per-caller limits apply.
 const CALLERS_MIN: usize = 4;
 
 /// A permit for one request, released when it is dropped.
@@ -109,14 +110,14 @@ pub struct Permit {
     _permit: OwnedSemaphorePermit,
     _counted: GaugeGuard,
     caller: Option<(Counts, RateKey)>,
-    /// The share of the body budget that a request holds while it waits with its body in memory.
+    /// The memory that a request has reserved for its body, kept while the request waits.
     pub memory: Option<Waiting>,
 }
 
-/// The budget shares that a request with a small body holds while it waits.
+/// The memory that is reserved for a request with a small body while the request waits.
 pub struct Waiting {
     pub of_caller: Share,
-    /// Set only if the request has no valid token.
+    /// The memory counted against the client's IP address. It is set only if the request has no valid token.
     pub of_address: Option<Share>,
 }
 
@@ -194,7 +195,8 @@ impl ConcurrencyLimiter {
             if *count >= seats.shared.div_ceil(CALLERS_MIN) {
                 seats.refused.inc();
                 let detail = format!("this caller has too many {} on this node", class.plural());
-                // Close the connection, or the connections of refused requests would fill the node instead.
+                // Close the connection. Otherwise this caller's refused requests could use up the node's connection
+                // limit.
                 return Err(Error {
                     closes_connection: true,
                     ..Error::new(Kind::Overloaded, detail)

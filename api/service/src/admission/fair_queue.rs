@@ -10,7 +10,7 @@ type Waiter<K> = oneshot::Sender<FairPermit<K>>;
 
 pub(crate) struct FairQueue<K> {
     waiting_max: usize,
-    /// Held for one scan of the waiters, never across an await.
+    /// This mutex is held for one scan of the waiters, never across an await.
     state: Mutex<State<K>>,
 }
 

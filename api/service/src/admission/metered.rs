@@ -20,7 +20,8 @@ const STEP_BYTES: usize = 256 << 10;
 /// The most that one query is charged. This is the size of the largest page: 500 messages with the longest text and
 /// attributes. A scan that reads more does not keep all of it in memory.
 const COUNTED_BYTES_MAX: usize = 64 << 20;
-/// The number of copies that are charged in addition to the rows: one, for the JSON that is built from them.
+/// The number of extra copies of a query's rows that are charged to the memory budget. The one copy is the JSON that is
+/// built from the rows.
 const COPIES: usize = 1;
 
 /// Queries this node's state for a stream. Returns `None` if the query reads more than `bytes_max` bytes of rows.
@@ -99,7 +100,8 @@ pub(crate) struct Metered<'a, Q: TypedQuery> {
     outcome: Option<Outcome<Q::Answer>>,
 }
 
-/// The result of a large query, with its share of the budget if it read more than `STEP_BYTES`.
+/// The result of a large query. It includes the query's reservation in the memory budget if the query read more than
+/// `STEP_BYTES`.
 pub(crate) type Outcome<A> = Result<(QueryResult<A>, Option<Share>), Error>;
 
 impl<'a, Q: TypedQuery> Metered<'a, Q> {

@@ -21,7 +21,7 @@ pub const HUGE_BYTES: usize = 256 << 10;
 /// The maximum number of one caller's large reads that may wait for a permit. It equals the number of streams of an
 /// HTTP/2 connection. Each waiting read still occupies a read slot.
 const READS_PER_CALLER_MAX: usize = 256;
-/// The number of small catch-up steps that streams may take between two polls of the runtime's sockets and timers.
+/// The number of small reads that lagging event streams may make between two polls of the runtime's sockets and timers.
 const PACED_MAX: usize = 2;
 
 /// Limits how many large bodies are parsed and large responses are built at once, and thereby their CPU and memory use.
@@ -101,8 +101,9 @@ impl WorkPermits {
         turn.map_err(|_| refusal())
     }
 
-    /// Waits for a permit for one catch-up step of a stream, and for space in the response budget. There is no time
-    /// limit. A caller that does not read its streams waits in its own queue and holds no permit that others need.
+    /// Waits until a lagging event stream may read its next batch of events, which needs a permit and space in the
+    /// memory budget for responses. There is no time limit. A caller that does not read its streams waits in its own
+    /// queue and holds no permit that others need.
     pub async fn acquire_for_backlog(&self, caller: &Option<RateKey>, answers: &Budget) -> WorkPermit {
         let head = self.backlogs.head(caller).await;
         answers.wait_for_caller_space(caller).await;
@@ -111,9 +112,9 @@ impl WorkPermits {
         turn
     }
 
-    /// Waits before a small catch-up step of a stream. Thousands of steps can be due at once, and other tasks must run
-    /// between them. The wait happens in a spawned task, so that a caller that is not being polled does not block the
-    /// others.
+    /// Waits before a lagging event stream makes a small read. Thousands of such reads can be due at once, and other
+    /// tasks must run between them. The waiting happens in a spawned task, so that a stream that is not being polled
+    /// does not block the other streams.
     pub async fn pace(&self) {
         let paced = Arc::clone(&self.paced);
         let waiting = tokio::spawn(async move {
@@ -149,8 +150,8 @@ impl WorkPermits {
     }
 }
 
-/// Runs a handler, on a blocking thread whenever `long` is set. The handler holds the permit until it first waits, by
-/// which time it has parsed its body.
+/// Runs a request handler, on a blocking thread whenever `long` says so. The permit `turn` is released when the handler
+/// first waits, by which time it has parsed the request body.
 pub async fn run<F: Future>(
     mut handling: Pin<&mut F>,
     long: &Offload,

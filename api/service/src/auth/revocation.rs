@@ -19,7 +19,8 @@ pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, (
     Box::pin(async move {
         let mut hints = replica.watch(Topic::Session(token));
         loop {
-            // Reset the hint before the query. The query sees earlier changes, and later ones wake this loop.
+            // Clear the change notification before the query. The query sees earlier changes, and later changes wake
+            // this loop, so none is missed.
             hints.mark_unchanged();
             if has_session_ended(&replica, timeout, Caller::Session(token)).await || hints.changed().await.is_err() {
                 return;

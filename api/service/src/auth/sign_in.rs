@@ -122,7 +122,7 @@ pub async fn reset_password(
         token,
     };
     if !service.read(context, Consistency::LINEARIZABLE, asked).await?.answer {
-        let error = Error::unauthenticated("the token for a new password is wrong, used or too old");
+        let error = Error::unauthenticated("the password reset token is invalid, used or expired");
         refused(&error);
         return Err(error);
     }

@@ -22,9 +22,9 @@ pub trait FileStore: Send + Sync + 'static {
     /// error.
     fn put<'a>(&'a self, bytes: Pieces<'a>) -> BoxFuture<'a, Result<Content, PutError>>;
 
-    /// Reads `range`, which must be in bounds, of a content that the state refers to. Missing or damaged data is
-    /// fetched from another node; damaged bytes are never returned. Fails with `NotReady` if no reachable node has the
-    /// content.
+    /// Reads `range`, which must be in bounds, from the bytes of a file that the state refers to. Missing or damaged
+    /// data is fetched from another node; damaged bytes are never returned. Fails with `NotReady` if no reachable node
+    /// has the file.
     fn get(
         &self,
         content: Content,

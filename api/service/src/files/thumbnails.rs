@@ -160,7 +160,7 @@ fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> ThumbnailResul
         ImageFormat::Png => PNG_EXTRA_BYTES_MAX,
         _ => DECODED_BYTES_MAX,
     };
-    // The JPEG decoder copies the file, so this buffer must be freed before decoding.
+    // The JPEG decoder makes its own copy of the file, so this buffer is dropped before decoding to save memory.
     let original = Bytes::from(original);
     let (mut decoder, orientation) = open(original.clone(), format, opening_bytes_max).map_err(error_message)?;
     let size = decoder.dimensions();
@@ -171,7 +171,8 @@ fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> ThumbnailResul
     let left = DECODED_BYTES_MAX.checked_sub(needed).ok_or(TOO_LARGE)?;
     drop(original);
     if format == ImageFormat::Gif {
-        // A frame may differ in size from the picture. It then needs its own buffer, plus a quarter for colour indexes.
+        // A GIF frame may differ in size from the picture. It then needs its own buffer, plus a quarter as much for
+        // colour indexes, so allow it only four fifths of the remaining memory.
         decoder.set_limits(limits(left / 5 * 4)).map_err(error_message)?;
     }
     let mut picture = DynamicImage::from_decoder(decoder).map_err(error_message)?;

@@ -10,7 +10,8 @@ use crate::error::{Error, Kind};
 /// The minimum number of users needed to fill all slots.
 const USERS_MIN: usize = 4;
 
-/// The active transfers per user, with at most one entry per slot. Held for one look-up, never across an await.
+/// The active transfers per user, with at most one entry per slot. The mutex is held only briefly, never across an
+/// await.
 type Counts = Arc<Mutex<HashMap<UserId, (usize, UserLock)>>>;
 type UserLock = Arc<tokio::sync::Mutex<()>>;
 
@@ -24,7 +25,8 @@ pub(crate) struct TransferSlots {
 pub(crate) struct TransferSlot {
     counts: Counts,
     user: UserId,
-    /// Locked before waiting for a permit that all users share, so that each user has only one request in that queue.
+    /// A per-user lock that is taken before waiting for a permit that all users share. So each user has only one
+    /// request waiting for such a permit.
     pub(super) user_lock: UserLock,
 }
 

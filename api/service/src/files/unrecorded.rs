@@ -10,14 +10,17 @@ use tokio::time::Instant;
 
 use crate::error::{Error, Kind};
 
-/// The interval at which all counts are reset. By then the store has removed the oldest of the counted bytes.
+/// The interval at which all users' counts of unrecorded bytes are reset. By then the store has removed the oldest of
+/// those bytes.
 const PERIOD: Duration = Duration::from_mins(90);
 /// The maximum number of users that are tracked. Further users are not counted.
 const USERS_MAX: usize = 50_000;
-/// The limit as a multiple of the quota, so that an upload that fills the quota can fail twice and still be retried.
+/// The limit on a user's unrecorded bytes, as a multiple of the file quota. An upload that fills the quota can fail
+/// twice and still be retried.
 const QUOTAS_MAX: u64 = 2;
 
-/// The unrecorded bytes per user. Held for one look-up, never across an await.
+/// The bytes per user that were uploaded but never became a file. The mutex is held only briefly, never across an
+/// await.
 pub(crate) struct Unrecorded(Mutex<Period>);
 
 struct Period {

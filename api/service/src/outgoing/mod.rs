@@ -61,7 +61,7 @@ pub struct ResponseHead {
 /// Why a request got no response. The messages never include the URL's path or query, which may be secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SendError {
-    #[error("the address is not public, and not in the node's --outgoing-allow")]
+    #[error("the destination address is not public, and the node's --outgoing-allow does not include it")]
     Forbidden,
     /// The request was certainly not sent.
     #[error("failed to connect: {0}")]
@@ -150,7 +150,10 @@ impl Outgoing {
                 .ok()
                 .and_then(Result::ok);
             if trust.is_none() {
-                tracing::warn!("no https:// address can be reached: install ca-certificates, and restart the node");
+                tracing::warn!(
+                    "this machine has no trusted CA certificates, so no https:// address can be reached: install \
+                 ca-certificates, and restart the node"
+                );
             }
             trust
         };

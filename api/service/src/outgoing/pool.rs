@@ -13,7 +13,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 const ORIGIN_SHARES: usize = 4;
 
 pub(super) struct Pool {
-    /// One permit for each request in progress. Idle clients are kept only while there are free permits to cover them.
+    /// One permit for each request in progress. The number of idle clients is limited to the number of free permits, so
+    /// the permits also bound the open connections.
     permits: Semaphore,
     origin_permits_max: usize,
     /// The lock is held only for lookups, never across an await.

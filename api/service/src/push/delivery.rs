@@ -17,17 +17,19 @@ use crate::metrics::GaugeGuard;
 use crate::outgoing::SendError;
 use crate::replica::Level;
 
-/// The time after the claim beyond which no attempt is started.
+/// How long after this node has claimed a notification for sending it may still start an attempt.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
 /// The delay before the second attempt. It doubles with each further attempt.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
-/// The age after which a notice is read again. The message may have been read or redacted, or the device signed out.
+/// The age after which a notification is read from the state again before it is sent. In the meantime the user may have
+/// read the message, the message may have been redacted, or the device may have signed out.
 const FRESH_FOR: Duration = Duration::from_millis(500);
-/// The queueing time after which a delivery asks the nodes again whether a feed has delivered the message. It also asks
-/// before each retry.
+/// If a notification has been queued for this long, the nodes are asked again whether a user feed has already delivered
+/// its message. They are also asked before each retry.
 const LATE_AFTER: Duration = Duration::from_secs(10);
 
-/// Starts a delivery to each device. The notice must have been claimed.
+/// Starts a delivery to each of the user's devices. This node must already have claimed the notification, so that no
+/// other node sends it.
 pub(super) fn begin(push: &Arc<Push>, mut notice: Notification, read_at: Instant) -> Vec<JoinHandle<()>> {
     let mut begun = Vec::new();
     for target in std::mem::take(&mut notice.targets) {
@@ -154,7 +156,8 @@ impl Delivery {
     async fn is_still_due(&mut self) -> Result<bool, PushError> {
         let due = &[self.notice.due];
         if self.read_at.elapsed() >= FRESH_FOR {
-            // Use a linearizable read, because this node may have been partitioned since its claim.
+            // Use a linearizable read, because this node may have been cut off from the cluster since it claimed the
+            // notification.
             let now = query(&self.push, GetNotices { due }, Level::Linearizable).await?.pop();
             let Some(notice) = now.filter(|notice| notice.targets.contains(&self.target)) else {
                 return Ok(false);

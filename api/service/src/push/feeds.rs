@@ -16,7 +16,7 @@ use tokio::sync::broadcast::error::RecvError;
 use super::Push;
 use crate::sync::presence::Gossip;
 
-/// The maximum number of users in one question, which keeps the reply below 64 KiB.
+/// The maximum number of users in one query to the other nodes. It keeps each reply below 64 KiB.
 pub(super) const USERS_PER_QUERY_MAX: usize = 1024;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The shorter time-out for nodes that have missed `ANSWER_TIMEOUT` and not replied since. It keeps a dead node from
@@ -24,7 +24,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_millis(200);
 /// The capacity of the queue of replies. When it is full, the oldest are dropped.
 const ANSWERS_MAX: usize = 128;
-/// How long the progress of a closed feed is remembered. This is much longer than a failover.
+/// How long the node remembers up to which revision a closed feed delivered events. This is much longer than a
+/// failover.
 const CLOSED_FEED_TTL: Duration = Duration::from_secs(60);
 /// With more users than this, closed feeds are forgotten immediately. The request limits bound the number of open
 /// feeds.
@@ -40,7 +41,8 @@ pub(crate) struct FeedQuery {
 pub(crate) struct FeedReply {
     nonce: u64,
     node: u64,
-    /// Pairs of a user and the revision up to which feeds cover that user. It is `u64::MAX` while a feed is open.
+    /// Pairs of a user id and the revision up to which that user's feeds have delivered events. The revision is
+    /// `u64::MAX` while a feed is open.
     told: Vec<(u64, u64)>,
 }
 
@@ -49,8 +51,8 @@ pub struct Feeds {
     /// The lock is held only for lookups, never across an await.
     users: Mutex<HashMap<UserId, UserFeeds>>,
     answers: broadcast::Sender<FeedReply>,
-    /// The nodes that have replied during or since the last question that timed out. `None` if no question has timed
-    /// out. The lock is held only for a lookup.
+    /// The nodes that have replied during or since the last feed query that timed out. Other nodes get a shorter
+    /// time-out. `None` if no query has timed out. The lock is held only for a lookup.
     responsive_nodes: Mutex<Option<BTreeSet<u64>>>,
 }
 
@@ -118,7 +120,8 @@ impl Feeds {
         if let Some(answering) = self.answering().as_mut() {
             answering.insert(answer.node);
         }
-        // Usually nothing is waiting for this reply, because another node asked the question.
+        // The send usually fails, which is harmless: the reply is to another node's query, so no task here is waiting
+        // for it.
         let _ = self.answers.send(answer);
     }
 

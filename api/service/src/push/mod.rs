@@ -44,7 +44,7 @@ pub struct Push {
     pub feeds: Feeds,
     lanes: DeliveryQueues,
     vapid: OnceCell<Vapid>,
-    /// Claims and deliveries under way.
+    /// The running tasks that claim or deliver notifications.
     tasks: TaskTracker,
     outcomes: IntCounterVec,
     pending: IntGauge,
@@ -83,7 +83,8 @@ impl Push {
         }
     }
 
-    /// Waits briefly for the claimed notifications to be sent at shutdown, because no other node will send them.
+    /// At shutdown, waits briefly until the notifications that this node has claimed are sent. No other node will send
+    /// them.
     pub(crate) async fn finish(&self) {
         self.tasks.close();
         if tokio::time::timeout(FINISH_TIMEOUT, self.tasks.wait()).await.is_err() {
@@ -103,7 +104,7 @@ pub enum PushError {
     Refused(Rejection),
     #[error(transparent)]
     Replica(#[from] ReplicaError),
-    #[error("the key for web push is not usable")]
+    #[error("the server's stored Web Push (VAPID) key is not usable")]
     Key,
 }
 

@@ -17,8 +17,8 @@ const PENDING_MAX: usize = 16_384;
 const ORIGIN_PENDING_MAX: usize = 4096;
 const USER_PENDING_MAX: usize = 1024;
 const DEVICE_PENDING_MAX: usize = 256;
-/// Only users with fewer than this many pending notifications may use the second half of the total and per-origin
-/// capacity.
+/// Once half of the total or per-origin capacity is in use, a user's notification is queued only if that user has fewer
+/// than this many pending.
 const LIGHT_USER_PENDING: usize = 20;
 /// An origin that has accepted a notification within this time is making progress and is not considered stuck.
 const PROGRESS_WINDOW: Duration = Duration::from_secs(1);
@@ -47,7 +47,8 @@ impl Key {
     }
 }
 
-/// The state of one key. It exists only while the key has pending notifications.
+/// The queue state of one device, user or origin, or of all notifications. It exists only while that queue has pending
+/// notifications.
 #[derive(Default)]
 struct QueueState {
     pending: usize,
@@ -55,7 +56,8 @@ struct QueueState {
     accepted_at: Option<Instant>,
     /// The permits for concurrent requests. `None` for a device.
     requests: Option<Arc<Semaphore>>,
-    /// For a device, a channel that closes when its newest ticket is dropped.
+    /// For a device, a channel that closes when the `Ticket` of its newest notification is dropped. The next
+    /// notification waits for that.
     last: Option<oneshot::Receiver<()>>,
 }
 
@@ -120,8 +122,8 @@ impl DeliveryQueues {
         }
     }
 
-    /// Returns whether the origin is working through a larger backlog than one user can cause. Further notifications
-    /// for it should then stay in the journal, where a crash cannot lose them.
+    /// Returns whether the push server at `origin` is making progress on a backlog that is larger than one user can
+    /// cause. Further notifications for it should then stay in the journal, where a crash cannot lose them.
     pub(super) fn is_busy(&self, origin: &str, now: Instant) -> bool {
         self.lock().get(&Key::Origin(origin.to_owned())).is_some_and(|lane| {
             lane.pending > USER_PENDING_MAX && lane.accepted_at.is_some_and(|at| at + PROGRESS_WINDOW > now)

@@ -1,6 +1,7 @@
 //! Follows the journal on the leader, claims the notifications that are due, and starts their deliveries.
 //!
-//! Running only on the leader just saves work. The claim is what prevents two nodes from sending the same notification.
+//! A claim is a replicated write that advances the push cursor past those notifications. It prevents two nodes from
+//! sending the same notification. Running only on the leader just saves work.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
@@ -20,16 +21,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The delay before a message causes notifications. It leaves time for read receipts, which the leader batches for a
 /// second, and for feeds to reconnect after a failover.
 const GRACE: Duration = Duration::from_secs(2);
-/// The maximum number of notifications in one claim. They are lost if the node dies right after claiming them.
+/// The maximum number of notifications that the node claims for sending in one write. They are lost if the node dies
+/// right after that write.
 const CLAIMED_MAX: usize = 64;
-/// The maximum time that a claim waits for the deliveries of the previous claim.
+/// How long the sender waits for the previous batch of notifications to be delivered before it claims the next batch.
 const CLAIM_DELAY_MAX: Duration = Duration::from_millis(100);
-/// How long a claim waits for a push service that is working through a backlog, for example after a mention of a large
-/// room.
+/// How long the sender delays claiming more notifications for a push service that has a backlog, for example after a
+/// mention of a large room.
 const BUSY_WAIT: Duration = Duration::from_secs(1);
-/// How often the mark is advanced while the store changes but nothing is due. The next leader resumes from the mark.
+/// How often the stored push cursor is advanced while the store changes but no notification is due. The next leader
+/// resumes from that cursor.
 const MARK_INTERVAL: Duration = Duration::from_secs(10);
-/// How long a claim is retried while it gets no response. If it was committed after all, its notifications are lost.
+/// How long the write that claims notifications is retried while it gets no response. If the sender gives up although
+/// the write was committed, those notifications are lost.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sends notifications whenever this node is the leader, until the node shuts down.
@@ -68,10 +72,10 @@ async fn wait_for_capacity(push: &Push, notices: &[Notification]) {
 struct Sender {
     /// The store's revision at each poll within the grace period.
     seen: VecDeque<(Instant, Revision)>,
-    /// The mark up to which all notifications have been handled.
+    /// The cursor up to which all notifications have been handled.
     done: PushCursor,
     claimed_at: Instant,
-    /// The deliveries of the last claim.
+    /// The tasks that deliver the most recently claimed batch of notifications.
     deliveries: Vec<JoinHandle<()>>,
 }
 
@@ -104,7 +108,8 @@ impl Sender {
                     claimed = self.send(push, claimed, part).await?;
                 }
             }
-            // Also claim the skipped notifications, so that the next leader does not send what a feed has delivered.
+            // Also advance the stored cursor past skipped notifications. Otherwise the next leader could send a
+            // notification for a message that a feed has already delivered.
             let passed_over = due.last().is_some_and(|last| last.mark > claimed);
             if claimed < end && (passed_over || self.claimed_at.elapsed() >= MARK_INTERVAL) {
                 self.claim(push, claimed, end).await?;
@@ -114,10 +119,11 @@ impl Sender {
         Ok(())
     }
 
-    /// Claims the notifications and starts their deliveries. Returns the mark up to which it has claimed.
+    /// Claims the notifications for this node and starts their deliveries. Returns the cursor up to which they are
+    /// claimed.
     async fn send(&mut self, push: &Arc<Push>, from: PushCursor, due: &[Due]) -> Result<PushCursor, PushError> {
         let to = due.last().expect("no chunk is empty").mark;
-        // Do all slow work before the claim, while a crash of this node would lose nothing.
+        // Do all slow work before claiming the notifications. Once they are claimed, a crash of this node loses them.
         let _ = timeout(CLAIM_DELAY_MAX, join_all(std::mem::take(&mut self.deliveries))).await;
         push.outgoing.prepare().await;
         let notices = query(push, GetNotices { due }, Level::Local).await?;

@@ -174,7 +174,8 @@ impl Presence {
             .map_or(OFFLINE, |person| person.view(Instant::now()))
     }
 
-    /// Returns whether the user's presence lasts long enough that it need not be announced again yet.
+    /// Returns whether more than half of `PRESENCE_TTL` remains for the user, so that no new announcement is needed
+    /// yet.
     fn is_fresh(&self, user: UserId) -> bool {
         let known = self.lock();
         let until = known.users.get(&user).map(|person| person.expires_at);
@@ -372,7 +373,7 @@ pub async fn find(
 ) -> Result<Vec<(UserId, String)>, Error> {
     if names.len() > WATCHED_MAX {
         return Err(Error::bad_request(format!(
-            "presence can name at most {WATCHED_MAX} users"
+            "`presence` can name at most {WATCHED_MAX} users"
         )));
     }
     names

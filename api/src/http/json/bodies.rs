@@ -27,11 +27,12 @@ pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
 pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
 pub(crate) type Operations = List<LastWins<TxnOperation>, OPERATIONS_MAX>;
 type Deliveries = List<String, { DELIVERIES_MAX as usize }>;
-/// A set of event names. If it has more names than there are events, at least one is invalid, so the rest can be
-/// dropped.
+/// A set of event names that keeps at most one name more than there are events. A set that large must contain an
+/// invalid name, so further names are not needed to refuse the request.
 type Events = Set<{ wire::CHANGE_EVENTS.len() }>;
 
-/// A message to send, in a batch or alone. Its serialised form is part of the fingerprint of a WebSocket frame.
+/// A message to send, in a batch or alone. Its serialised form is hashed into the idempotency fingerprint of a
+/// WebSocket request.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct BatchPost {

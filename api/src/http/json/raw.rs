@@ -56,7 +56,8 @@ fn canonical_object<'de, D: Deserializer<'de>>(deserializer: D, bytes_max: usize
         return Err(not_an_object());
     }
     match Command::canonical_json(text, bytes_max).map_err(D::Error::custom)? {
-        // Canonicalization unwraps an object that has `serde_json`'s private key, so the result may not be an object.
+        // Canonicalization replaces an object that has `serde_json`'s private `RawValue` key with the JSON inside it.
+        // So the result may not be an object, even though the input was.
         Some(text) if !text.starts_with('{') => Err(not_an_object()),
         text => Ok(text),
     }

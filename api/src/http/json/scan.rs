@@ -70,8 +70,8 @@ impl JsonSlice<'_> {
 }
 
 /// Estimates how many bytes a JSON text may grow by in canonical form: `1e15` becomes `1000000000000000.0`, and `-0`
-/// becomes `-0.0`. The contents of strings are counted too, because canonicalization unwraps strings under
-/// `serde_json`'s private key.
+/// becomes `-0.0`. Numbers inside strings are counted too, because canonicalization parses a string as JSON if it is
+/// under `serde_json`'s private `RawValue` key.
 pub(crate) fn growth(text: &[u8]) -> usize {
     let of_one = |bytes: &[u8]| match bytes {
         [b'0'..=b'9', b'e' | b'E', b'0'..=b'9' | b'+' | b'-'] => 14,

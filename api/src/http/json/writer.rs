@@ -49,7 +49,8 @@ impl Object {
 
     /// Adds a stored JSON value, or nothing if it is absent or unreadable.
     pub(crate) fn stored(self, name: &str, text: Option<&str>) -> Self {
-        // Earlier releases could store this key. A client that uses `serde_json` would fail on the whole response.
+        // Earlier releases could store JSON with `serde_json`'s private key. Omit such a value, because a client that
+        // uses `serde_json` would fail to parse the whole response.
         let is_readable = |text: &&str| is_json(text) && !text.contains(r#"{"$serde_json::private::RawValue""#);
         match text.filter(is_readable) {
             Some(text) => self.encoded(name, text.as_bytes()),

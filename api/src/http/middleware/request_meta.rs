@@ -28,7 +28,7 @@ pub(super) struct RequestMeta {
     level: Option<&'static str>,
     pub(super) declared_bytes: Option<u64>,
     pub(super) expects_continue: bool,
-    /// Whether a 401 would be about a token that the request carries.
+    /// Whether the request carries a token that a 401 response should report as invalid.
     pub(super) has_token: bool,
     /// `None` if no rate limit applies.
     pub(super) rate: Option<Verdict>,
@@ -55,7 +55,7 @@ impl RequestMeta {
             level,
             declared_bytes: declared_bytes(&parts.headers),
             expects_continue: parts.headers.contains_key(header::EXPECT),
-            // A sign-in is usually refused for its password, not for a token.
+            // Do not blame the token if a sign-in gets 401, because the cause is usually the password.
             has_token: operation.rate != RatePolicy::SignIn && headers::has_token(&parts.headers),
             rate,
         }

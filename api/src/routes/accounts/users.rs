@@ -157,7 +157,7 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
 
 async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
     if params.get("limit").or(params.get("cursor")).is_some() {
-        let detail = "limit and cursor cannot be combined with name or id";
+        let detail = "the query parameters `limit` and `cursor` cannot be combined with `name` or `id`";
         return Err(Problem::bad_request(detail));
     }
     let id = |text| {
@@ -274,7 +274,8 @@ async fn hash_password(
     Ok((intent, Some(hash)))
 }
 
-/// Returns the request body without the password, followed by `stand_in`, which replaces it in the fingerprint.
+/// Returns the bytes to hash for the idempotency fingerprint: the request body without the password, followed by
+/// `stand_in` in place of the password.
 fn without_password(call: &Call, stand_in: &[u8]) -> Result<Bytes, Problem> {
     let defect = |error: serde_json::Error| Problem::internal(error.to_string(), false);
     // The body was already validated, so it has only the few known fields.

@@ -96,7 +96,7 @@ pub(super) fn parse_count(what: &str, asked: Option<u64>) -> Result<u32, Problem
 }
 
 pub(super) fn parse_start(text: &str) -> Result<Start, Problem> {
-    let bad = |_| Problem::bad_request("position must be now, start or the position from an earlier response");
+    let bad = |_| Problem::bad_request("`position` must be `now`, `start` or the position from an earlier response");
     match text {
         "now" => Ok(Start::Now),
         "start" => Ok(Start::Oldest),
@@ -114,7 +114,7 @@ fn kinds(events: &[String]) -> Result<BTreeSet<ChangeKind>, Problem> {
     let kinds: Option<BTreeSet<_>> = events.iter().map(|event| ChangeKind::named(event)).collect();
     kinds.filter(|kinds| !kinds.is_empty()).ok_or_else(|| {
         let all = names(ChangeKind::ALL.iter().copied()).join(", ");
-        Problem::bad_request(format!("events must name one or more of: {all}"))
+        Problem::bad_request(format!("`events` must name one or more of: {all}"))
     })
 }
 

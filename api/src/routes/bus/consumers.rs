@@ -164,8 +164,8 @@ async fn delete(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// Loads the contents of as many leading items as fit in one response. Waits for `named_at`, because this node may be
-/// behind the state that listed the items.
+/// Loads the changes that `items` refer to, from the first one on, for as many as fit in one response. `named_at` is
+/// the position at which the items were listed. The read waits for it, because this node may be behind.
 async fn contents(call: &Call, items: Vec<Item>, named_at: Position) -> Result<Vec<ChangeView>, Problem> {
     let mut intent = poll::local_read_intent(call)?;
     intent.options.min_position = Some(named_at);

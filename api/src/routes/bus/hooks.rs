@@ -154,7 +154,11 @@ async fn deliveries(call: Call) -> Result<Response, Problem> {
         None | Some("pending") => (DeliveryState::Pending, HookDeliveryState::Pending),
         Some("failed") => (DeliveryState::Dead, HookDeliveryState::Failed),
         Some("delivered") => (DeliveryState::Delivered, HookDeliveryState::Delivered),
-        Some(_) => return Err(Problem::bad_request("state must be pending, failed or delivered")),
+        Some(_) => {
+            return Err(Problem::bad_request(
+                "`state` must be `pending`, `failed` or `delivered`",
+            ));
+        }
     };
     let intent = call.read_intent(&params)?;
     let question = ListDeliveries {

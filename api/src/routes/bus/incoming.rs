@@ -170,7 +170,7 @@ async fn post(call: Call) -> Result<Response, Problem> {
         redirect: false,
     };
     let IncomingTarget { room, name, caller, .. } = authenticate_hook(&call, &token).await?;
-    // The request gave up its first processing permit while it waited for the hook lookup, so take another.
+    // The request released its permit for parsing a large body while it waited for the hook lookup, so take another.
     let turn = call
         .app
         .long_work
@@ -183,7 +183,8 @@ async fn post(call: Call) -> Result<Response, Problem> {
         space: SpaceId::MAIN,
         caller,
         request_id: call.request_id.clone(),
-        // Hash the key with the token, so that it cannot collide with the idempotency keys of the hook's sender.
+        // Hash the idempotency key with the hook's token, so that it cannot collide with the keys of the user that the
+        // hook posts as.
         idempotency: key.map(|key| Idempotency {
             key: format!("incoming-{}", token::hex_digest(&[&token, &key])),
             fingerprint: xxh3_128(&call.body),

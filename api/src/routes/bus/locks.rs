@@ -173,8 +173,8 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
             waiter.answered();
             match wait {
                 WaitOutcome::Granted { token, expires_ms } => {
-                    // If this node's clock lags, it overestimates the remaining time, but the result is still safe. The
-                    // client counts from before it sent the request, which was before the grant.
+                    // If this node's clock lags, `expires_in_ms` is too large. That is safe, because the client counts
+                    // it from before it sent the request, which is earlier than the lock was granted.
                     let expires_in_ms = expires_ms.saturating_sub(call.app.replica.status().elapsed_ms);
                     let done = LockHeld {
                         owner,
@@ -201,7 +201,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
                 "timed out before the outcome of the wait for the lock was known",
             ))
         }
-        // Dropping `waiter` abandons the wait.
+        // Returning drops `waiter`, which removes this request from the lock's queue.
         WaitEnd::Revoked => Err(Problem::unauthenticated("the session ended while waiting for the lock")),
         WaitEnd::ShuttingDown => {
             waiter.node_shutting_down();
@@ -211,8 +211,8 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
     }
 }
 
-/// Acquires a lock inside a transaction. A transaction never waits, so it needs no `Waiter` to abandon the request. The
-/// lock stays acquired, like the transaction's other changes.
+/// Acquires a lock inside a transaction. A transaction never queues for a lock, so no `Waiter` is needed to cancel the
+/// request if the client disconnects. The lock stays acquired, like the transaction's other changes.
 async fn acquire_as_step(
     call: &Call,
     intent: WriteIntent,
@@ -246,7 +246,7 @@ async fn propose_acquire(
 
 /// Returns the error for a wait that ended without the lock being granted.
 async fn wait_ended_problem(call: &Call, lock: &str, position: Position, replayed: bool, deadline: Instant) -> Problem {
-    let detail = format!("the lock \"{lock}\" is held, and the wait is over");
+    let detail = format!("the lock \"{lock}\" is still held, and the wait for it has timed out");
     let problem =
         Problem::refused(Rejection::new(Code::LockHeld, detail)).with_header(X_POSITION, position_header(position));
     let problem = if replayed {
@@ -327,18 +327,20 @@ pub(super) async fn release(call: Call) -> Result<Response, Problem> {
             let reason = reason.to_owned();
             call.write_checked(intent, BreakLock { lock, reason }).await?
         }
-        _ => return Err(Problem::bad_request("give either token, or force=true with a reason")),
+        _ => {
+            return Err(Problem::bad_request(
+                "give either the query parameter `token`, or `force=true` with a `reason`",
+            ));
+        }
     };
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
 fn token_of(params: &Params) -> Result<FencingToken, Problem> {
     // Accept any number. A token that was never issued gets 412, like any other wrong token.
-    params
-        .get("token")
-        .and_then(number)
-        .map(FencingToken)
-        .ok_or_else(|| Problem::bad_request("token is required and must be a number"))
+    params.get("token").and_then(number).map(FencingToken).ok_or_else(|| {
+        Problem::bad_request("the query parameter `token` (the lock's fencing token) is required and must be a number")
+    })
 }
 
 /// Returns the state of a lock. Never responds with 304, because the remaining times change while the revision stays

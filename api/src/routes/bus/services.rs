@@ -137,7 +137,8 @@ async fn get(call: Call) -> Result<Response, Problem> {
             drop(read);
             let woken = watch.wait(until).await;
             intent.options.deadline = call.deadline()?;
-            // This read fails with the right error if the session has ended.
+            // Read again whatever ended the waiting. If the caller's session has ended, this read fails with the right
+            // error.
             read = call.read(intent.clone(), asked.clone()).await?;
             match woken {
                 WakeReason::Hint => {}

@@ -64,7 +64,8 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
         conditions.map(|(index, one)| condition(&one.0).map_err(|wrong| wrong.with_prefix(&format!("if[{index}]"))));
     let conditions = conditions.collect::<Result<_, _>>()?;
 
-    // Reserve memory for the response now, because the request cannot be refused after it is applied.
+    // Reserve memory for the response now, because once the transaction is applied it is too late to refuse the
+    // request.
     let answer_bytes = call.body.len() + response_bytes(&then).max(response_bytes(&otherwise));
     let mut share = credentials::share_for(&call.app, &call.parts.headers, answer_bytes).await;
     call.app.responses.grow(&mut share, answer_bytes)?;
@@ -109,14 +110,19 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
     let rev = match (condition.rev, condition.absent) {
         (Some(rev), None) => Some(Revision(rev)),
         (None, Some(true)) => None,
-        _ => return Err(Problem::bad_request("give either rev or absent: true")),
+        _ => {
+            return Err(Problem::bad_request(
+                "a condition must have either `rev` or `absent: true`, but not both",
+            ));
+        }
     };
     if condition.path.contains(['?', '#']) {
         return Err(Problem::bad_request(
             "a condition's path must not have a query or fragment",
         ));
     }
-    // Split into at most one segment more than the longest valid path has.
+    // Limit the split, so that a path with many slashes cannot create a long list. One extra segment is enough to
+    // detect an invalid path.
     let subject = match *condition.path.splitn(7, '/').collect::<Vec<_>>() {
         ["", "v1", "records", collection, key] => Subject::Record {
             collection: name_in_path("collection", collection)?,
@@ -137,7 +143,7 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
         },
         _ => {
             return Err(Problem::bad_request(
-                "path must name a record, user, room, message or lock",
+                "a condition's `path` must name a record, user, room, message or lock",
             ));
         }
     };

@@ -130,8 +130,17 @@ fn extras(params: &Params) -> Result<Vec<ExtraField>, Problem> {
         // Allow each value only once, to bound the cost of a page.
         match EXTRAS.iter().position(|(known, _)| *known == name) {
             Some(place) if !extras.contains(&place) => extras.push(place),
-            Some(_) => return Err(Problem::bad_request(format!("with: {name:?} is given twice"))),
-            None => return Err(Problem::bad_request(format!("with: {:?} is not known", quotable(name)))),
+            Some(_) => {
+                return Err(Problem::bad_request(format!(
+                    "with: {name:?} is given twice in this query parameter; list each value once"
+                )));
+            }
+            None => {
+                return Err(Problem::bad_request(format!(
+                    "with: unknown value {:?}; this query parameter accepts `reactions` and `replies`",
+                    quotable(name)
+                )));
+            }
         }
     }
     Ok(extras.into_iter().map(|place| EXTRAS[place].1).collect())
@@ -141,7 +150,10 @@ fn page_start(params: &Params) -> Result<Page, Problem> {
     let seq = |name| Ok::<_, Problem>(params.seq(name)?.map(Seq));
     let at = params
         .get("at")
-        .map(|text| parse_ms(text).ok_or_else(|| Problem::bad_request("at must be an RFC 3339 time")))
+        .map(|text| {
+            parse_ms(text)
+                .ok_or_else(|| Problem::bad_request("`at` must be an RFC 3339 time, such as 2026-01-31T12:00:00Z"))
+        })
         .transpose()?;
     match (seq("after")?, seq("before")?, seq("around")?, at) {
         (None, None, None, None) => Ok(Page::Newest),
@@ -150,7 +162,9 @@ fn page_start(params: &Params) -> Result<Page, Problem> {
         (None, None, Some(seq), None) => Ok(Page::Around(seq)),
         // No message is older than 1970.
         (None, None, None, Some(ms)) => Ok(Page::At(u64::try_from(ms).unwrap_or(0))),
-        _ => Err(Problem::bad_request("give at most one of after, before, around and at")),
+        _ => Err(Problem::bad_request(
+            "give at most one of the query parameters `after`, `before`, `around` and `at`",
+        )),
     }
 }
 

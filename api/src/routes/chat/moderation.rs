@@ -186,7 +186,9 @@ pub(super) async fn ban(call: Call) -> Result<Response, Problem> {
         None => None,
         Some(text) => {
             let ms = parse_ms(text).and_then(|ms| u64::try_from(ms).ok());
-            Some(ms.ok_or_else(|| Problem::bad_request("until must be an RFC 3339 time"))?)
+            Some(ms.ok_or_else(|| {
+                Problem::bad_request("`until` must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
+            })?)
         }
     };
     let reason = body.reason;
@@ -235,7 +237,11 @@ pub(super) async fn redact_all(call: Call) -> Result<Response, Problem> {
             Sender::Name(name)
         }
         (None, Some(id)) => Sender::Id(UserId(id)),
-        _ => return Err(Problem::bad_request("give exactly one of sender and sender_id")),
+        _ => {
+            return Err(Problem::bad_request(
+                "give exactly one of the fields `sender` and `sender_id`",
+            ));
+        }
     };
     let intent = call.write_intent()?;
     let command = RedactAllOf {

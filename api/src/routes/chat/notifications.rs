@@ -88,7 +88,8 @@ async fn key(call: Call) -> Result<Response, Problem> {
         Ok(Err(PushError::Refused(rejection))) => return Err(Problem::refused(rejection)),
         Ok(Err(error @ PushError::Key)) => return Err(Problem::internal(error.to_string(), false)),
         Ok(Err(PushError::Replica(_))) | Err(_) => {
-            let error = ReplicaError::NotReady("the key for web push is not stored yet".to_owned());
+            let error =
+                ReplicaError::NotReady("the server's Web Push key is not stored yet: try again shortly".to_owned());
             return Err(Problem::from_replica(error, true, call.path_and_query()));
         }
     };
@@ -119,7 +120,11 @@ async fn put(call: Call) -> Result<Response, Problem> {
             push.endpoint,
             Some(web_push::parse_keys(&push.keys.0.p256dh, &push.keys.0.auth)?),
         ),
-        _ => return Err(Problem::bad_request("give either url or web_push")),
+        _ => {
+            return Err(Problem::bad_request(
+                "give exactly one of the fields `url` and `web_push`",
+            ));
+        }
     };
     let bad = |why: String| Problem::bad_request(format!("{field}: {why}"));
     // The URL parser would silently drop some of these characters.

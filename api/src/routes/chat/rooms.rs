@@ -120,7 +120,8 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let wanted = params.get(SEARCH_TEXT.name).unwrap_or_default().to_owned();
     if !is_public && !wanted.is_empty() || is_public && all {
         return Err(Problem::bad_request(
-            "q requires public=true, and all=true cannot be combined with either of them",
+            "the query parameter `q` requires `public=true`, and `all=true` cannot be combined with either \
+             of them",
         ));
     }
     let read = match is_public {

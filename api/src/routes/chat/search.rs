@@ -1,5 +1,5 @@
-//! The search route. The state determines where the caller may search, the search index suggests messages, and each
-//! suggestion is then checked against the state.
+//! The search route. The replicated state determines which rooms the caller may search. The search index then suggests
+//! matching messages, and each of them is checked against the state.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -81,7 +81,12 @@ async fn search(call: Call) -> Result<Response, Problem> {
     let mut intent = call.read_intent(&params)?;
 
     let scope = call.read(intent.clone(), GetScope { room, sender }).await?;
-    let off = || Problem::new(Code::Conflict.into(), "this node was started with --search off");
+    let off = || {
+        Problem::new(
+            Code::Conflict.into(),
+            "search is disabled: this node was started with --search off",
+        )
+    };
     let index = call.app.replica.search().ok_or_else(off)?;
     let request = Request {
         wanted: wanted.clone(),
@@ -109,8 +114,8 @@ async fn search(call: Call) -> Result<Response, Problem> {
             .note_read(&call, intent.caller()?, Some(hit.message.room.clone()));
     }
 
-    // Build the cursor only from a returned message. The rank of any other suggestion could reveal what a redacted
-    // message contained.
+    // Build the cursor only from a message that is returned. A cursor contains the message's search rank, and the rank
+    // of a redacted message could reveal what it contained.
     let more = more || ranks.len() == limit + EXTRA_SUGGESTIONS;
     let next_cursor = hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place]));
     let complete = complete && !(more && hits.is_empty());
@@ -126,7 +131,11 @@ fn query_of(params: &Params) -> Result<SearchQuery, Problem> {
     let query = params
         .get("q")
         .filter(|query| (1..=QUERY_CHARS_MAX).contains(&query.chars().count()));
-    let bad = || Problem::bad_request(format!("q must have 1 to {QUERY_CHARS_MAX} characters"));
+    let bad = || {
+        Problem::bad_request(format!(
+            "the search text `q` must have 1 to {QUERY_CHARS_MAX} characters"
+        ))
+    };
     query.map(SearchQuery::parse).ok_or_else(bad)
 }
 
@@ -134,7 +143,7 @@ fn order_of(params: &Params) -> Result<Order, Problem> {
     match params.get("order") {
         None | Some("best") => Ok(Order::Best),
         Some("newest") => Ok(Order::Newest),
-        Some(_) => Err(Problem::bad_request("order must be best or newest")),
+        Some(_) => Err(Problem::bad_request("`order` must be `best` or `newest`")),
     }
 }
 
@@ -144,7 +153,11 @@ fn name_of(params: &Params, what: &str) -> Result<Option<String>, Problem> {
 }
 
 fn time_of(params: &Params, what: &str) -> Result<Option<u64>, Problem> {
-    let bad = || Problem::bad_request(format!("{what} must be an RFC 3339 time"));
+    let bad = || {
+        Problem::bad_request(format!(
+            "`{what}` must be an RFC 3339 time, such as 2026-01-31T12:00:00Z"
+        ))
+    };
     let ms = params
         .get(what)
         .map(|text| parse_ms(text).ok_or_else(bad))
@@ -164,7 +177,9 @@ fn rank_of(cursor: &str, order: Order) -> Result<Rank, Problem> {
             let id = (RoomId(room), Seq(seq));
             Ok(Rank { score, sent_at_ms, id })
         }
-        _ => Err(Problem::bad_request("the cursor is not valid for this list")),
+        _ => Err(Problem::bad_request(
+            "the cursor is not valid for this list: use the next_cursor of the previous page",
+        )),
     }
 }
 

@@ -74,8 +74,8 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         room,
         caller,
         origin: call.app.audit.origin(&call, false),
-        // A service streams for many users, so it is not treated as one caller. Otherwise its slow readers would delay
-        // the others.
+        // A service opens streams for many users, so no per-caller limit applies to it. Otherwise its slow streams
+        // would delay its other streams.
         rate_key: credentials::ordinary_caller(&call.app, &call.parts.headers).await,
         room_id,
         cursor,
@@ -144,7 +144,8 @@ async fn read_locally(call: &Call, mut intent: ReadIntent, name: &str, cursor: R
 
 async fn changes(call: &Call, mut intent: ReadIntent, room: &str, after: RoomCursor) -> Result<FirstPage, Problem> {
     if after != RoomCursor::Now {
-        // All streams that wait for a fresh state wake up at the same moment, so pace them after this read.
+        // Wait for a fresh state first, and then call `pace`. All waiting streams wake up at the same moment, and would
+        // otherwise read their events all at once.
         call.read(intent.clone(), GetPosition).await?;
         intent.options.level = Level::Present;
         call.app.long_work.pace().await;

@@ -100,7 +100,9 @@ impl OverviewCursor {
         let mut next = || parts.next().unwrap_or_default();
         let (position, rev, room) = (next().parse().ok(), number(next()), number(next()));
         let (Some(position), Some(rev), Some(room)) = (position, rev, room) else {
-            return Err(Problem::bad_request("the cursor is not valid for this list"));
+            return Err(Problem::bad_request(
+                "the cursor is not valid for this list: use the next_cursor of the previous page",
+            ));
         };
         let last = (Revision(rev), RoomId(room));
         Ok(Self { position, last })
@@ -176,8 +178,8 @@ struct Subscriber {
     watches: Vec<(UserId, String)>,
 }
 
-/// Identifies the caller and the start of the feed. With a `given` position this needs no leader, because the feed
-/// never moves backwards and skips no event.
+/// Identifies the caller and the position at which the feed starts. If the client has `given` a position, a local read
+/// is enough and no leader is needed. The feed still neither repeats nor skips events.
 async fn subscriber(call: &Call, params: &Params, given: Option<Position>) -> Result<Subscriber, Problem> {
     let mut intent = call.read_intent(params)?;
     if let Some(position) = given {

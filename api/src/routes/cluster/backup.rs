@@ -77,7 +77,7 @@ async fn begin(call: Call) -> Result<Response, Problem> {
 }
 
 async fn piece(call: Call) -> Result<Response, Problem> {
-    // `level` is accepted as on every read, but has no effect on a piece.
+    // The `level` parameter is accepted as on every read, but does not affect the download of a backup piece.
     let params = call.params()?;
     call.read_intent(&params)?;
     let intent = call.admin_intent(&params)?;

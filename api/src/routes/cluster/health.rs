@@ -96,7 +96,10 @@ pub(super) async fn leader(call: Call) -> Result<Response, Problem> {
     let status = call.app.replica.status();
     match status.leader {
         Some(leader) if leader == status.node => Ok(reply::plain(StatusCode::OK, "leader\n")),
-        Some(leader) => Err(Problem::new(Kind::NotReady, format!("the leader is node {leader}"))),
+        Some(leader) => Err(Problem::new(
+            Kind::NotReady,
+            format!("this node is not the leader: the leader is node {leader}"),
+        )),
         // This includes a leader that has lost its majority, because it cannot commit writes either.
         None => Err(Problem::new(Kind::NoLeader, "no leader is known")),
     }

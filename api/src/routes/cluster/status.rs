@@ -99,7 +99,8 @@ pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
     let Nothing {} = call.json_or_default()?;
     let intent = call.admin_intent(&call.params()?)?;
     call.check_admin(&intent, None).await?;
-    // A client behind a load balancer repeats the request until it reaches the intended node.
+    // Refuse a request that is meant for another node. A client behind a load balancer repeats it until it reaches the
+    // intended node.
     let node = call.app.replica.status().node;
     if call
         .parts
@@ -107,7 +108,7 @@ pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
         .get(X_FOR_NODE)
         .is_some_and(|meant| *meant != node.to_string())
     {
-        let detail = format!("this is node {node}, not the node that X-Quorate-For-Node names");
+        let detail = format!("the request reached node {node}, but its X-Quorate-For-Node header names another node");
         return Err(Problem::new(Kind::Refused(Code::NotFound), detail));
     }
     call.administer(intent.deadline, call.app.replica.take_snapshot())

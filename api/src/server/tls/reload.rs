@@ -27,8 +27,8 @@ pub struct Loaded<T> {
     pub value: T,
     /// The expiry time, in seconds since 1970.
     pub expires_s: i64,
-    /// The reason why others would currently reject the value, if any. A node starts with such a value, but never
-    /// replaces an earlier value with it.
+    /// The reason why clients or peers would currently reject the value, for example an expired certificate. A node may
+    /// start with such a value, but a reload never switches to one.
     pub flaw: Option<String>,
 }
 
@@ -84,7 +84,7 @@ impl<T: Send + Sync + 'static> Reloading<T> {
                 port,
                 files = listed(&files),
                 why,
-                "others will refuse this certificate: replace its files; no restart is needed"
+                "clients or peers will refuse this certificate: replace its files; no restart is needed"
             );
         }
         metrics.expires.with_label_values(&[port]).set(expires_s);

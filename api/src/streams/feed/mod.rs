@@ -1,15 +1,15 @@
 //! Produces the events of one room stream.
 //!
-//! The feed pulls: it reads the changes after its last position, writes them to a small buffer in front of the socket,
-//! and waits for a hint that there are more. That buffer is the only queue per reader, so a slow reader costs the node
-//! nothing extra and is disconnected after a time-out.
+//! The feed reads the changes after its last position, writes them to a small buffer in front of the socket, and waits
+//! to be notified of more. Each such round is called a step. That buffer is the only queue per reader, so a slow reader
+//! costs the node nothing extra and is disconnected after a time-out.
 //!
 //! A reader usually gets its events from the room's tail, a cache that one reader fills from the state for all readers.
 //! A reader that is behind the tail queries the state itself. In both cases, each step checks in the state that the
 //! reader may still read the room.
 //!
-//! A small step runs immediately. A large step waits for a permit, runs off the worker threads, and counts against the
-//! response budget until the connection has written it.
+//! A step that reads little data runs immediately. A large step waits for a permit, runs off the worker threads, and
+//! counts against the memory budget for responses until the connection has written it.
 //!
 //! `ring` holds the tail of one room, `tails` shares the tails among readers, and `outlet` leads to the socket.
 
@@ -47,10 +47,11 @@ use tails::TailHandle;
 pub(crate) const FIRST_ITEMS: u32 = 32;
 /// The maximum number of items in one query.
 const ITEMS_MAX: u32 = 256;
-/// A step ends with the event that reaches this size, which is a few hundred small messages.
+/// The target size of the encoded events from one query, enough for a few hundred small messages. The result is cut off
+/// after the event that reaches this size.
 const QUERY_BYTES: usize = 256 << 10;
-/// The maximum bytes of rows that a step reads while it holds a permit. If its items need more, it retries with an
-/// eighth of them.
+/// The maximum bytes of rows that a large query may read while it holds a permit. A query that needs more is retried
+/// with an eighth as many items.
 const ROWS_BYTES_MAX: usize = 8 << 20;
 /// The target size of a piece passed to the connection. A frame is never split, so one large message may exceed it.
 const CHUNK_BYTES: usize = 16 << 10;
@@ -63,7 +64,7 @@ pub(crate) struct Feed {
     pub(crate) caller: Caller,
     /// The origin of the request, for the audit.
     pub(crate) origin: Origin,
-    /// `None` for root.
+    /// The key that identifies the caller for per-caller limits. `None` for root.
     pub(crate) rate_key: Option<RateKey>,
     pub(crate) room_id: RoomId,
     /// Where in the room's history the stream starts.
@@ -167,21 +168,22 @@ struct Run {
     origin: Origin,
     /// Whether the audit has recorded that this reader has access only as an admin.
     is_audited: bool,
-    /// The position up to which all events are in the outlet.
+    /// The position up to which all events have been written to the output buffer.
     position: Position,
-    /// If set, the replay of the messages after this seq has not begun, and `position` is where the stream was opened.
+    /// If set, the reader asked for the messages after this seq, and sending them has not begun. `position` is then
+    /// where the stream was opened.
     after_seq: Option<Seq>,
-    /// Whether this reader's last own query was truncated, so that more changes are waiting.
+    /// Whether the last query made for this reader alone was truncated, so that more changes are waiting.
     is_behind: bool,
     /// When the last bookmark was written.
     bookmarked: Option<Instant>,
-    /// The number of items for this reader's next own query.
+    /// The item limit for the next query that is made for this reader alone.
     items: u32,
     shutdown: BoxFuture<'static, ()>,
     outlet: Outlet,
 }
 
-/// A reader's progress after a step.
+/// A reader's progress after one round of reading and delivering changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
     /// There may be more changes, so the reader checks again immediately.
@@ -202,17 +204,19 @@ enum QueryResult {
 impl Run {
     async fn follow(&mut self, first: Option<RoomChanges>) -> Result<Infallible, End> {
         let mut hints = self.follower.hints();
-        // A bookmark promises that everything before it was delivered. For a stream that starts after a seq, that is
-        // true only once the replay is complete.
+        // A bookmark promises that everything before it was delivered. So a stream that starts after a seq gets its
+        // first bookmark only after the older messages have been sent.
         if self.after_seq.is_none() {
             self.bookmark(self.position);
         }
-        // The first page may have been read before the tail subscribed to hints, so the loop always checks for more.
+        // The first page may have been read before this node subscribed to the room's changes, so the loop always
+        // checks for more.
         if let Some(first) = first {
             self.deliver_small(first).await?;
         }
         loop {
-            // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
+            // Clear the change notification before reading. The read finds all earlier changes, and later ones wake
+            // this task again.
             hints.mark_unchanged();
             let until = match self.step().await? {
                 Progress::Behind => continue,
@@ -240,14 +244,14 @@ impl Run {
         };
         match look {
             Lookup::Pieces { pieces, next } => {
-                // Check even if there are no pieces, because losing access must end the stream.
+                // Check access even if there is nothing to deliver, because losing access must end the stream.
                 if !self.may_read().await? {
                     return Ok(Progress::Unknown);
                 }
                 self.is_behind = false;
                 self.deliver_or_catch_up(pieces, next, true, Events::Shared).await
             }
-            // A reader that is behind needs changes that no other reader wants.
+            // A reader that is behind queries for itself, because no other reader needs those older changes.
             _ if self.is_behind => self.step_alone().await,
             Lookup::OutOfRange => self.step_alone().await,
             Lookup::Stale => self.step_for_all(false).await,
@@ -257,7 +261,8 @@ impl Run {
         }
     }
 
-    /// Queries the state for the changes after this reader's position, bypassing the tail. There are usually few.
+    /// Queries the state for the changes after this reader's position, bypassing the room's shared cache. There are
+    /// usually few such changes.
     async fn step_alone(&mut self) -> Result<Progress, End> {
         self.app.long_work.pace().await;
         let after = RoomCursor::After(self.position);
@@ -268,8 +273,8 @@ impl Run {
         }
     }
 
-    /// Like `step_alone`, as a large step. The future is boxed, so that a stream that is up to date needs no memory for
-    /// it.
+    /// Like `step_alone`, but for a large backlog, which needs a permit. The future is boxed, so that a stream that is
+    /// up to date needs no memory for it.
     fn catch_up(&mut self) -> BoxFuture<'_, Result<Progress, End>> {
         Box::pin(async move {
             self.flush().await?;
@@ -286,7 +291,7 @@ impl Run {
         })
     }
 
-    /// Waits for a permit for a large step, and keeps the stream alive meanwhile.
+    /// Waits for a permit to read a large backlog, and keeps the stream alive meanwhile.
     async fn backlog_permit(&mut self) -> Result<WorkPermit, End> {
         let (app, caller) = (Arc::clone(&self.app), self.rate_key.clone());
         let mut turn = pin!(app.long_work.acquire_for_backlog(&caller, &app.responses));
@@ -310,7 +315,7 @@ impl Run {
         }
     }
 
-    /// Reads and encodes a large step. Returns `None` if the node is temporarily unable to answer.
+    /// Reads and encodes a large batch of changes. Returns `None` if the node is temporarily unable to answer.
     async fn read_large(&mut self, after: RoomCursor, mut limit: u32) -> Result<Option<Page>, End> {
         let mut changes = loop {
             let bytes_max = if limit > 1 { ROWS_BYTES_MAX } else { usize::MAX };
@@ -320,8 +325,8 @@ impl Run {
                 QueryResult::Unknown => return Ok(None),
             }
         };
-        // A query after a seq returns only messages. Stop at the position where the stream was opened, because later
-        // changes must include the other events too.
+        // A query that starts after a seq returns only messages. Use it only up to the position where the stream was
+        // opened, because from there on the reader must get all kinds of event.
         let opened = self.position;
         if matches!(after, RoomCursor::AfterSeq(_)) && changes.next.revision > opened.revision {
             changes.items.retain(|item| item.position.revision <= opened.revision);
@@ -330,8 +335,8 @@ impl Run {
         Ok(Some(self.encode(changes)))
     }
 
-    /// Extends the tail from the state and delivers the part that is new to this reader. Skips the query if another
-    /// reader has just made it, unless `must` is set.
+    /// Reads new changes from the state into the room's shared cache, and delivers those that are new to this reader.
+    /// Skips the query if another reader has just made it, unless `must` is set.
     async fn step_for_all(&mut self, must: bool) -> Result<Progress, End> {
         let tail = self.follower.tail();
         let turn = tail.lock_query().await;
@@ -384,8 +389,8 @@ impl Run {
         (written.chunks.into_iter().map(Chunk::whole).collect(), next, more)
     }
 
-    /// Checks that the reader may read the room, in a state at least as new as the tail. Returns `false` if the node is
-    /// temporarily unable to answer, and an error if the reader has lost access.
+    /// Checks that the reader may read the room, in a state at least as new as the room's cached events. Returns
+    /// `false` if the node is temporarily unable to answer, and an error if the reader has lost access.
     async fn may_read(&mut self) -> Result<bool, End> {
         if self.caller == Caller::Root {
             return Ok(true);
@@ -416,7 +421,8 @@ impl Run {
             }
             Err(_) => return Err(End::Silent),
         };
-        // An admin may have left the room since the stream began, so check on every query.
+        // Audit the stream if its reader has access only as an admin. Check on every query, because an admin may have
+        // left the room since the stream began.
         self.is_audited = answered.as_admin
             && (self.is_audited || self.app.audit.note_stream(&self.caller, &self.origin, &self.room));
         let state = position_of(&answered);
@@ -442,7 +448,8 @@ impl Run {
         self.deliver_or_catch_up(pieces, next, more, Events::Own).await
     }
 
-    /// Delivers the pieces. If they are large and the budget has no space, drops them and reads them again when it has.
+    /// Delivers the encoded events. If they are large and the memory budget has no space, drops them and reads them
+    /// again once there is space.
     async fn deliver_or_catch_up(
         &mut self,
         pieces: Vec<Piece>,
@@ -461,7 +468,7 @@ impl Run {
         self.deliver(pieces, next, more, share).await
     }
 
-    /// Passes the pieces to the outlet and advances the position to `next`.
+    /// Passes the encoded events to the output buffer and advances the position to `next`.
     async fn deliver(
         &mut self,
         pieces: Vec<Piece>,

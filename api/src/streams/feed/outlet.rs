@@ -32,13 +32,13 @@ pub(crate) struct Outlet {
     buffered: Option<Position>,
     /// The position of the last frame that was passed to the connection.
     sent: Option<Position>,
-    /// The budget share of the large step that is being sent.
+    /// The memory reserved for the large batch of events that is being sent.
     share: Option<Arc<Share>>,
     send_timeout: Duration,
     delivered: IntCounter,
 }
 
-/// A piece that holds its step's budget share until the connection has written it.
+/// Encoded events that keep their batch's memory reservation until the connection has written them.
 struct Counted {
     frames: Bytes,
     _share: Arc<Share>,
@@ -82,12 +82,12 @@ async fn next_piece((mut received, mut last): Inlet) -> Option<(Result<Bytes, In
 }
 
 impl Outlet {
-    /// Makes subsequent pieces hold this share until they are written.
+    /// Makes all data sent from now on keep this memory reservation until it is written.
     pub(crate) fn count_against(&mut self, share: Option<Share>) {
         self.share = share.map(Arc::new);
     }
 
-    /// Sends an optional frame, or drops it if the channel is full.
+    /// Sends a frame that the reader can do without. The frame is dropped if the channel is full.
     pub(super) fn offer(&self, frame: BytesMut) {
         let _ = self.pieces.try_send(frame.freeze());
     }

@@ -10,7 +10,7 @@ use super::{CHUNK_BYTES, FIRST_ITEMS, ITEMS_MAX, QUERY_BYTES};
 use crate::streams::sse;
 
 /// The maximum bytes cached per room, equal to the result of one query. The newest chunk is kept even if it is larger.
-/// Readers that were woken together are less than this apart; a reader further behind queries the state itself.
+/// This is enough for all readers that are woken by the same change; a reader further behind queries the state itself.
 pub(super) const ROOM_BYTES_MAX: usize = QUERY_BYTES;
 
 /// Frames in one allocation of about [`CHUNK_BYTES`]. A reader that holds any part keeps the whole allocation alive.
@@ -157,16 +157,16 @@ fn covers(position: Position, revision: Revision) -> bool {
     sort_key(position) >= (revision, Position::WHOLE)
 }
 
-/// The result of checking the ring for a reader.
+/// The result of looking up a reader's position in the room's cache of recent changes.
 #[derive(Debug, PartialEq)]
 pub(super) enum Lookup {
     /// The reader has every change that this node knows of.
     UpToDate,
     /// These pieces are all the changes up to `next`.
     Pieces { pieces: Vec<Piece>, next: Position },
-    /// The ring is out of date and must be extended from the state.
+    /// The cache is out of date, and newer changes must be read from the state.
     Stale,
-    /// The reader's position is outside the ring, so the reader must query the state itself.
+    /// The cache does not cover the reader's position, so the reader must query the state itself.
     OutOfRange,
 }
 
@@ -200,9 +200,9 @@ impl Ring {
         self.bytes
     }
 
-    /// Returns what the ring has for a reader that had caught up at `position`. `told` is the room's latest revision
-    /// that watchers were notified of. Pieces are returned only while no newer change is known, because that change
-    /// could have redacted a cached text.
+    /// Returns the cached changes for a reader that has everything up to `position`. `told` is the room's latest
+    /// revision that this node was notified of. Cached changes are returned only while no newer change is known,
+    /// because that change could have redacted a cached text.
     pub(super) fn lookup(&self, position: Position, told: Revision) -> Lookup {
         let Some((from, to)) = self.span else {
             return Lookup::Stale;
@@ -236,16 +236,17 @@ impl Ring {
             .collect()
     }
 
-    /// Returns the start position and item limit of the query that a reader at `position` makes for all readers.
+    /// Returns the start position and item limit of the next query that fills the cache. The reader at `position` runs
+    /// it for all readers.
     pub(super) fn next_query(&self, position: Position) -> (Position, u32) {
         (self.span.map_or(position, |(_, to)| to), self.items)
     }
 
-    /// Appends the result of a query that started at `after`, and returns the pieces for the reader at `position`.
+    /// Appends the result of a query that started at `after`, and returns the events for the reader at `position`.
     ///
-    /// Returns `None` if the reader must check again. If the result ends before the reader's position, the ring
-    /// restarts there. If an edit or redaction made the ring start after the reader's position, the reader must query
-    /// the state.
+    /// Returns `None` if the reader must look up its position again. That happens in two cases. If the result ends
+    /// before the reader's position, the cache restarts at that position. If an edit or redaction made the cache start
+    /// after the reader's position, the reader must query the state.
     pub(super) fn extend(
         &mut self,
         after: Position,

@@ -1,4 +1,4 @@
-//! Tracks the readers of each room on this node, and the cached tail that they share.
+//! Tracks the readers of each room on this node. They share the room's tail, which is a cache of its newest changes.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -10,13 +10,15 @@ use tokio::sync::watch;
 
 use super::ring::{EncodedChanges, Lookup, Piece, Ring};
 
-/// The maximum bytes of all tails. Beyond it, the tails of the longest-idle rooms are evicted, and readers that are
-/// behind there query the state. With 10,000 rooms, each gets 3 KiB, which is a few messages.
+/// The maximum bytes of all rooms' caches of recent changes. Beyond it, the caches of the longest-idle rooms are
+/// evicted, and their readers that are behind query the state. With 10,000 rooms, each gets 3 KiB, which is a few
+/// messages.
 const BYTES_MAX: usize = 32 << 20;
 
 /// The tails of all rooms that have readers.
 pub(crate) struct Tails {
-    /// Held for a look-up, or while a page is added or evicted; never across an await. Must be locked before a ring.
+    /// This mutex is held for a look-up, or while changes are added or evicted, and never across an await. It must be
+    /// locked before any `Tail::ring`.
     rooms: Mutex<Rooms>,
     bytes_max: usize,
     bytes: IntGauge,
@@ -40,11 +42,12 @@ struct Followed {
 /// The newest changes of one room.
 pub(crate) struct Tail {
     room: RoomId,
-    /// Held to read or update the ring, never across an await.
+    /// The cached changes. The mutex is held only to read or update them, never across an await.
     ring: Mutex<Ring>,
     /// Held by the reader that queries the state for all readers. Never held while waiting for a socket.
     query_lock: tokio::sync::Mutex<()>,
-    /// Subscribed before the first query, so that no change is missed in between.
+    /// The notifications of changes to the room. The subscription starts before the first query, so that no change is
+    /// missed in between.
     hints: watch::Receiver<u64>,
 }
 
@@ -107,7 +110,7 @@ impl Tails {
         self.bytes.set(gauge(rooms.bytes));
     }
 
-    /// Updates a room's ring, and evicts the longest-idle rooms if the total size exceeds the limit.
+    /// Applies `change` to a room's cache, and evicts the longest-idle rooms if the total size exceeds the limit.
     fn change<R>(&self, tail: &Tail, change: impl FnOnce(&mut Ring) -> R) -> R {
         let mut rooms = self.rooms();
         let (changed, before, after) = {

@@ -28,7 +28,8 @@ pub(super) struct FeedStep {
     pub(super) feed: Option<ActiveFeed>,
 }
 
-/// A frame that is not yet sent, with its batch's share of the response budget if the batch is large.
+/// A frame that is not yet sent. If it belongs to a large batch of events, it holds that batch's reservation in the
+/// memory budget for responses.
 pub(super) type PendingFrame = (String, Option<Arc<Share>>);
 
 fn frames_of(batch: Batch) -> impl Iterator<Item = PendingFrame> {

@@ -181,13 +181,18 @@ impl Fields<'_> {
             )),
             "send_batch" => self.into_batch().map(FrameRequest::Send),
             "ping" | "follow" if !is_bare => Err(Problem::bad_request(
-                "a ping frame may have only an id, and a follow frame only an id, position and presence",
+                "a `ping` frame may have only the field `id`, and a `follow` frame only `id`, `position` and \
+                 `presence`",
             )),
             "ping" => Ok(FrameRequest::Ping),
             "follow" => {
                 let position = self.position.map(|text| text.parse());
                 let position = position.transpose();
-                let position = position.map_err(|_| Problem::bad_request("position is not a valid position"))?;
+                let position = position.map_err(|_| {
+                    Problem::bad_request(
+                        "the frame's `position` is not valid: use a position from an earlier response or event",
+                    )
+                })?;
                 Ok(FrameRequest::Follow(position, self.presence.unwrap_or_default().0))
             }
             other => Err(unknown_type(other)),

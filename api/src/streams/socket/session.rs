@@ -48,7 +48,7 @@ pub(super) enum Admitted {
     Answer(Box<SocketAnswer>),
 }
 
-/// A request in progress, with the memory share and the permit that it holds.
+/// A request in progress, with its memory reservation and its concurrency permit.
 pub(super) struct InFlightRequest {
     id: String,
     method: &'static str,
@@ -101,7 +101,7 @@ impl SocketSession {
         })
     }
 
-    /// Runs the checks that precede parsing. For a large frame, also takes a memory share and a processing permit.
+    /// Runs the checks that precede parsing. For a large frame, also reserves memory and takes a permit to parse it.
     async fn prepare(&self, text: &str) -> Result<(Share, Option<SemaphorePermit<'_>>), Problem> {
         self.app.user_rate.check(self.rate_key.as_ref())?;
         self.app.concurrency.check_capacity(Class::Write)?;

@@ -49,11 +49,11 @@ pub(super) struct Transport {
     /// The caller, for the memory budget. `None` for root.
     caller: Option<RateKey>,
     stream: WebSocketStream<CountingSocket>,
-    /// The share of the body budget that is held while the read buffer is enlarged by a long frame.
+    /// The memory reserved in the budget for request bodies while a long frame has enlarged the read buffer.
     buffer: Option<Share>,
     /// The approximate number of bytes queued since the last completed flush.
     unflushed_bytes: usize,
-    /// The shares of the response budget that are held for large event batches among the unflushed frames.
+    /// The memory reserved in the response budget for large event batches whose frames are not flushed yet.
     shares: Vec<Arc<Share>>,
     /// Whether the write buffer has grown for a long frame.
     has_written_long: bool,
@@ -71,11 +71,12 @@ pub(super) struct Transport {
 /// The progress of an incoming frame that is not yet complete.
 #[derive(Default)]
 struct PartialFrame {
-    /// The total bytes received when the last frame was completed. `seen` is the total at the last check.
+    /// The socket's total of received bytes at the end of the previous frame. `seen` is that total when the current
+    /// frame was last checked.
     before: u64,
     seen: u64,
     pace: Option<Pace>,
-    /// The frame's share of the body budget.
+    /// The memory reserved for this frame in the budget for request bodies.
     share: Option<Share>,
     counted: u64,
 }
@@ -127,7 +128,7 @@ impl Transport {
         );
     }
 
-    /// Queues a frame that is already encoded. `share` is held until the frame has been flushed.
+    /// Queues a frame that is already encoded. The memory reservation `share` is held until the frame has been flushed.
     pub(super) fn send_text(&mut self, text: String, share: Option<Arc<Share>>) {
         self.shares.extend(share);
         self.has_written_long |= text.len() > UNFLUSHED_BYTES_MAX;
@@ -186,7 +187,8 @@ impl Transport {
                 }
             }
             if may_read && self.replace_buffer() {
-                // The new stream must be polled once, so that it registers this task's waker.
+                // The WebSocket stream was just replaced. Return so that the caller polls the new stream, which
+                // registers this task's waker.
                 return Poll::Ready(Event::Nothing);
             }
             match self.poll_timer(cx, may_read) {

@@ -23,6 +23,9 @@ pub(crate) fn problem(trouble: FeedError, path_and_query: &str) -> Problem {
                 false => problem,
             }
         }
-        FeedError::Full => Problem::new(Kind::Overloaded, "too many rooms are followed on this node"),
+        FeedError::Full => Problem::new(
+            Kind::Overloaded,
+            "clients are following too many rooms on this node: try again later, or use another node",
+        ),
     }
 }

@@ -57,7 +57,8 @@ pub(crate) async fn poll(
         Some(missed) => missed,
         None => tokio::select! {
             missed = subscription.large_step() => missed?,
-            // The response says that there is more, so the client asks again.
+            // On time-out, return an empty batch. The response then says that more events are available, so the client
+            // asks again.
             () = tokio::time::sleep_until(until.max(deadline)) => return Ok(Batch::default()),
             () = &mut ended => return Ok(Batch::default()),
         },
@@ -67,7 +68,7 @@ pub(crate) async fn poll(
             heard = subscription.next_by(until) => heard,
             () = &mut ended => break,
         };
-        // The client's next request will report the error.
+        // On an error, just end the poll. The client's next request gets the same error.
         let Ok(NextBatch { batch: heard, .. }) = heard else {
             break;
         };

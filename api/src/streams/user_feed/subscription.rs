@@ -1,7 +1,7 @@
 //! One reader of a user feed. It first catches up on missed events and then receives live ones.
 //!
-//! A small step runs immediately. A large step waits for a permit, runs off the worker threads, and holds a share of
-//! the response budget.
+//! It catches up in steps, each of which reads one batch of events. A small step runs immediately. A large step waits
+//! for a permit, runs off the worker threads, and reserves memory from the budget for responses.
 
 use std::sync::Arc;
 
@@ -32,14 +32,15 @@ pub(crate) struct Subscription {
     is_behind: bool,
     /// The queue of live events. `None` if the reader must catch up first.
     receiver: Option<EventReceiver>,
-    /// The running large step. It is a task, so that a reader that is busy elsewhere does not hold up a permit.
+    /// The task that is reading a large batch of missed events, if any. It runs separately, so that its permit is
+    /// released even if the reader is busy elsewhere.
     large_step: Option<AbortOnDropHandle<Result<Missed, FeedError>>>,
     /// Whether the reader waits for live events after catching up.
     listens: bool,
-    /// Whether the last drain emptied the queue.
+    /// Whether the last read from the queue of live events emptied it.
     is_drained: bool,
     watch: Option<Watch>,
-    /// Whether it counts as an open feed, which suppresses push notifications.
+    /// Whether this subscription counts as an open feed, which suppresses the user's push notifications.
     is_open: bool,
 }
 
@@ -59,7 +60,7 @@ pub(crate) struct Start {
     pub(crate) caller: Caller,
     pub(crate) user: UserId,
     pub(crate) position: Position,
-    /// A revision that the first step must include.
+    /// A revision that the first batch of events must include.
     pub(crate) at_least: Revision,
     /// Whether the reader waits for live events after catching up.
     pub(crate) listens: bool,
@@ -67,15 +68,15 @@ pub(crate) struct Start {
     pub(crate) watches: Vec<(UserId, String)>,
 }
 
-/// The events of one step.
+/// The events that a reader gets at one time.
 #[derive(Default)]
 pub(crate) struct Batch {
     pub(crate) events: Vec<EncodedEvent>,
-    /// The budget share of a large step. It must be held until the events are written to the connection.
+    /// The memory reserved for a large batch. It must be held until the events are written to the connection.
     pub(crate) share: Option<Share>,
 }
 
-/// One step of catching up.
+/// One batch of missed events, read while catching up.
 struct Missed {
     batch: Batch,
     next: Position,
@@ -103,8 +104,8 @@ pub(crate) struct NextBatch {
 }
 
 impl Subscription {
-    /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is large; the next
-    /// step then reads it.
+    /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is too large to
+    /// read without a permit; the subscription then reads it later.
     pub(crate) async fn begin(app: Arc<App>, start: Start) -> Result<(Self, Option<Batch>), FeedError> {
         let Start {
             caller,
@@ -161,7 +162,8 @@ impl Subscription {
         let Some(ear) = &mut self.receiver else {
             return match self.catch_up().await {
                 Ok(mut missed) => {
-                    // The reader got no presence events while it was catching up.
+                    // If the reader has caught up, add the current presence, because it got no presence events while
+                    // catching up.
                     if self.receiver.is_some() {
                         missed.events.extend(self.presence_events());
                     }
@@ -199,7 +201,7 @@ impl Subscription {
             batch = self.next() => return Ok(NextBatch { batch: batch?, is_bookmark_due: false }),
             () = tokio::time::sleep_until(due) => {}
         }
-        // Read the position first, so that draining the queue covers it.
+        // Read the position before draining the queue. All events up to that position are then already in the queue.
         let told = hub::emitted_position(&self.app.hub).await;
         let batch = self.recv_batch(None);
         if let Some(told) = told
@@ -223,7 +225,8 @@ impl Subscription {
         self.large_step().await
     }
 
-    /// Catches up by a small step. Returns `None` if the step is large or the budget has no space for it.
+    /// Reads the next batch of missed events without a permit. Returns `None` if the batch is large or the memory
+    /// budget has no space for it.
     async fn small_step(&mut self, at_least: Revision) -> Result<Option<Batch>, FeedError> {
         let reader = Reader {
             caller: &self.caller,
@@ -236,8 +239,8 @@ impl Subscription {
         Ok(missed.map(|missed| self.take(missed)))
     }
 
-    /// Catches up by a large step, after waiting for a permit and for budget. If cancelled, the step keeps its place in
-    /// the queue.
+    /// Reads a large batch of missed events, after waiting for a permit and for space in the memory budget. If this
+    /// future is cancelled, the read keeps its place in the queue for permits.
     pub(crate) async fn large_step(&mut self) -> Result<Batch, FeedError> {
         let (app, caller) = (Arc::clone(&self.app), self.caller.clone());
         let (user, position, stays) = (self.user, self.position, self.listen_mode());
@@ -282,7 +285,7 @@ impl Subscription {
         missed.batch
     }
 
-    /// Reserves a budget share if the batch is large. Returns `false` if there is no space.
+    /// Reserves memory from the budget if the batch is large. Returns `false` if there is no space.
     fn reserve(&self, batch: &mut Batch) -> bool {
         let bytes = bytes_of(&batch.events);
         if bytes <= LARGE_BYTES {

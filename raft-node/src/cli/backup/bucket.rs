@@ -18,7 +18,7 @@ use super::settings::Settings;
 
 pub(super) struct Bucket {
     store: AmazonS3,
-    /// The builder for variants of `store`. It contains the credentials.
+    /// The settings from which `store` was built, kept to build further clients. They contain the credentials.
     settings: AmazonS3Builder,
     /// The client used for uploads once the store has asked for checksums. Checksums are not sent by default: Object
     /// Lock requires them, but some stores reject them.
@@ -27,7 +27,8 @@ pub(super) struct Bucket {
     output: Output,
     name: String,
     prefix: Path,
-    /// `prefix` with characters such as `ü` and `~` percent-encoded. Release c424683 wrote its backups there.
+    /// `prefix` with characters such as `ü` and `~` percent-encoded. The release at commit c424683 wrote its backups
+    /// under this prefix, so it is searched too.
     escaped_prefix: Path,
     /// The folders that exist only under `escaped_prefix`, or `None` before the first listing. The lock is held only
     /// for a lookup, never across an await.
@@ -137,7 +138,8 @@ impl Bucket {
         let mut folders = under(&self.prefix).await.map_err(failed)?;
         if self.prefix != self.escaped_prefix {
             let escaped = match under(&self.escaped_prefix).await {
-                // If the credentials are limited to `prefix`, they cannot have written under the escaped prefix.
+                // Treat "access denied" as an empty listing. Credentials that are limited to `prefix` cannot have
+                // written backups under the escaped prefix.
                 Err(error) if reason(&error).contains("AccessDenied") => BTreeSet::new(),
                 listed => &listed.map_err(failed)? - &folders,
             };

@@ -90,10 +90,11 @@ impl Cipher {
         let Some(encryption) = encryption else {
             return match key {
                 None => Ok(None),
-                // Anyone with write access to the destination could have put a forged backup there.
+                // Refuse an unencrypted backup if a key was given. Anyone with write access to the destination could
+                // have forged it.
                 Some(_) => Err(Failure::Usage(format!(
-                    "{name} is not encrypted, so anybody may have made it. If you trust it, omit --key-file and unset \
-                     QUORATE_BACKUP_KEY_FILE"
+                    "{name} is not encrypted, so the key cannot prove that it is genuine. If you trust it, omit \
+                     --key-file and unset QUORATE_BACKUP_KEY_FILE"
                 ))),
             };
         };

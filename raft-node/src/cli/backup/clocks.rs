@@ -51,8 +51,8 @@ pub(super) async fn taken_at(
     chosen
 }
 
-/// Returns whichever time is closer to the majority of `witnesses`. A tie goes to the earlier time, because a time in
-/// the future would suppress the alert about missing backups.
+/// Returns whichever of the two times is closer to most of the reference times in `witnesses`. A tie goes to the
+/// earlier time, because a time in the future would suppress the alert about missing backups.
 fn choose(one: Timestamp, other: Timestamp, witnesses: &[Timestamp]) -> Timestamp {
     let (earlier, later) = (one.min(other), one.max(other));
     let is_for_later = |time: &&Timestamp| later.duration_since(**time).abs() < earlier.duration_since(**time).abs();

@@ -119,8 +119,9 @@ async fn copy_piece(
 pub(super) struct Source<'a> {
     client: &'a Client,
     held: &'a wire::Backup,
-    /// First attempts share this lock, and a retry holds it exclusively. Parallel downloads may saturate a slow
-    /// connection, or make a load balancer avoid the node.
+    /// A lock that makes a retried download run alone: first attempts share it, and a retry holds it exclusively.
+    /// Parallel downloads may have caused the failure, by saturating a slow connection or by making a load balancer
+    /// avoid the node.
     download_lock: RwLock<()>,
 }
 

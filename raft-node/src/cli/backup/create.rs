@@ -183,7 +183,10 @@ impl BackupCreator {
             Ok(None) => return Ok(None),
             Err(failure) => {
                 self.destination.fail_if_unreachable(failure).await?;
-                output.warn("not_resumed", &format!("{name} cannot be read: a new backup begins"));
+                output.warn(
+                    "not_resumed",
+                    &format!("the unfinished backup {name} cannot be read: a new backup begins"),
+                );
                 return Ok(None);
             }
         };

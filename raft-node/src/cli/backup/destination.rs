@@ -70,7 +70,8 @@ impl Destination {
         Ok(folders)
     }
 
-    /// Returns whether [`Destination::folders`] found this folder under the escaped prefix of a bucket.
+    /// Returns whether [`Destination::folders`] found this folder under the percent-encoded form of the bucket's
+    /// prefix, which an earlier release used.
     pub(super) fn is_escaped(&self, folder: &str) -> bool {
         matches!(self, Destination::Bucket(bucket) if bucket.is_escaped(folder))
     }

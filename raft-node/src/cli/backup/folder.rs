@@ -54,8 +54,9 @@ pub(super) async fn backup_names(place: &Destination) -> Result<Vec<String>, Fai
 
 /// Returns the names of all backups from oldest to newest, including incomplete ones.
 ///
-/// Release c424683 did not see earlier backups under an escaped prefix, so a wrong clock may have left those names out
-/// of order. Such backups are ordered by their positions instead, separately for each cluster.
+/// The release at commit c424683 wrote backups under a percent-encoded bucket prefix, and did not see its earlier
+/// backups there. With a wrong clock, their names may therefore be out of order. Such backups are ordered by their
+/// epoch and revision instead, separately for each cluster.
 pub(super) async fn in_order(place: &Destination) -> Result<Vec<String>, Failure> {
     let mut names = backup_names(place).await?;
     let mut clusters = BTreeMap::<String, Vec<_>>::new();

@@ -42,14 +42,17 @@ pub(super) async fn remove_old(
         }
     }
     for (name, _) in &unread {
-        output.warn("unreadable", &format!("{name} stays, because it cannot be read"));
+        output.warn(
+            "unreadable",
+            &format!("the backup {name} was not removed, because it cannot be read"),
+        );
     }
     // Keep the backup with the most writes. A later backup has fewer if `--local` took it from a lagging node, or if
     // the cluster lost data.
     let furthest = ours.iter().max_by_key(|(_, reach)| reach).map(|(name, _)| name);
     for (name, _) in &ours[..ours.len().saturating_sub(keep as usize)] {
         if Some(name) == furthest {
-            let why = format!("{name} stays, because it has more writes than all later backups");
+            let why = format!("the backup {name} was not removed, because it has more writes than all later backups");
             output.warn("kept", &why);
         } else if name != made {
             gone.push(name.clone());

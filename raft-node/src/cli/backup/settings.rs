@@ -23,7 +23,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct Settings {
     pub(super) store: AmazonS3,
-    /// The builder for variants of `store`. It contains the credentials.
+    /// The settings from which `store` was built, kept to build further clients. They contain the credentials.
     pub(super) builder: AmazonS3Builder,
     /// The maximum number of attempts per request.
     pub(super) attempts: u32,

@@ -187,7 +187,7 @@ fn to_http_error(error: reqwest::Error) -> HttpError {
 }
 
 fn tls_refusal<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a rustls::Error> {
-    // The `source` of an IO error skips the error that it wraps.
+    // Unwrap an IO error with `get_ref`, because its `source` method would skip the wrapped error.
     match error.downcast_ref::<std::io::Error>().and_then(std::io::Error::get_ref) {
         Some(wrapped) => tls_refusal(wrapped),
         None => error.downcast_ref().or_else(|| tls_refusal(error.source()?)),

@@ -99,7 +99,8 @@ pub(super) async fn wait(
             Some(change) => Ok(change),
             None => client_with_deadline(client, deadline).add_node(node).await,
         };
-        // `late` is the failure to return if there is no time left for another poll.
+        // `begun` is whether a leader has confirmed the change. `late` is the failure to return if there is no time
+        // left for another poll.
         let (begun, late) = match heard {
             Ok(change) => {
                 let words = describe_change(&change);
@@ -110,7 +111,10 @@ pub(super) async fn wait(
                     ChangeStep::Contacting | ChangeStep::CatchingUp | ChangeStep::Promoting => {}
                 }
                 may_go_on = true;
-                let late = format!("not done in time: {words}; {}", resume_hint(node));
+                let late = format!(
+                    "the membership change was not done in time: {words}; {}",
+                    resume_hint(node)
+                );
                 (true, Failure::OutcomeUnknown(late))
             }
             Err(error @ (Error::Unavailable { .. } | Error::OutcomeUnknown { .. })) => {

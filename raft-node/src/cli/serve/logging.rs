@@ -21,7 +21,8 @@ const QUEUED_LINES_MAX: usize = 4096;
 /// How long to wait at exit for queued lines to be written. Longer than the time-out of `tracing_appender` itself.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The default log filter. openraft logs every failed heartbeat, and the node logs what operators need of that itself.
+/// The default log filter. It limits openraft to errors, because openraft logs every failed heartbeat. The node itself
+/// logs what operators need to know about those failures.
 const FILTER: &str = "info,openraft=error";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]

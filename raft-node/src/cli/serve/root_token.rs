@@ -19,8 +19,8 @@ const TOKENS_MAX: usize = 8;
 /// How often the file is read. A change applies only after two identical reads in a row, to skip half-written files.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Loads the tokens and returns the first, which is set to accept the others too. Returns `None` if none are
-/// configured.
+/// Loads the root tokens from `file`, or else from `variable`. Returns the first token, configured so that it also
+/// accepts the other tokens. Returns `None` if no token is configured.
 pub(super) fn find(file: Option<&Path>, variable: Option<String>) -> Result<Option<RootToken>, InvalidConfig> {
     let tokens = match (file, variable.filter(|text| !text.is_empty())) {
         (Some(path), _) => read(path),
@@ -43,9 +43,9 @@ fn parse(bytes: &[u8]) -> Result<Vec<RootToken>, String> {
     match lines.first() {
         None => return Err("it is empty".to_owned()),
         Some((_, line)) if line.starts_with("-----BEGIN") => {
-            return Err("it holds a certificate or a key, not a token".to_owned());
+            return Err("the file holds a certificate or a key, not a token".to_owned());
         }
-        _ if lines.len() > TOKENS_MAX => return Err(format!("it has more than {TOKENS_MAX} tokens")),
+        _ if lines.len() > TOKENS_MAX => return Err(format!("the file has more than {TOKENS_MAX} tokens")),
         _ => {}
     }
     let token = |(number, line): &(usize, String)| RootToken::new(line).map_err(|why| format!("line {number}: {why}"));
@@ -92,10 +92,11 @@ impl Watch {
     }
 
     fn poll(&mut self) {
-        // A lone line with a new leading `#` is a commented-out token, and must not be accepted as a token.
+        // If the file's only line begins with `#` and is not an accepted token already, the operator has commented the
+        // token out. Do not accept that line as a new token.
         let is_comment = |token: &RootToken| token.text().starts_with('#') && !self.root.accepts(token.text());
         let reading = read(&self.path).and_then(|tokens| match tokens.iter().any(is_comment) {
-            true => Err("its only line is a comment".to_owned()),
+            true => Err("the file's only line is a comment".to_owned()),
             false => Ok(tokens),
         });
         let is_steady = self.last.replace(reading.clone()).as_ref() == Some(&reading);
@@ -122,7 +123,9 @@ pub(super) fn warning(file: &Path) -> Option<String> {
     let metadata = std::fs::metadata(file).ok()?;
     // A pipe can be read only once.
     if metadata.is_file() && read(file).is_ok_and(|tokens| tokens[0].text().starts_with('#')) {
-        return Some("root-token-file: its only line begins with #, which is treated as part of the token".to_owned());
+        return Some(
+            "root-token-file: the file's only line begins with #, which is treated as part of the token".to_owned(),
+        );
     }
     let mode = metadata.permissions().mode();
     (mode & 0o077 != 0).then(|| {

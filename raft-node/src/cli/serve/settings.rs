@@ -258,7 +258,7 @@ impl Settings {
 pub(super) fn read_file(path: &Path) -> Result<Settings, Failure> {
     let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("config: {why}")))?;
     let text = String::from_utf8(secret::decoded(&bytes).into_owned())
-        .map_err(|_| Failure::Usage(format!("{}: it is not text: save it as UTF-8", path.display())))?;
+        .map_err(|_| Failure::Usage(format!("{}: the file is not text: save it as UTF-8", path.display())))?;
     parse_file(&text).map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
 }
 

@@ -58,7 +58,7 @@ impl Settings {
         let (enforced, sign_up_open) = (self.auth == Some(Auth::On), self.sign_up == Some(SignUp::Open));
         if sign_up_open && !enforced {
             return Err(InvalidConfig(
-                "sign-up: `open` needs `--auth on`; without it everybody is the administrator".to_owned(),
+                "sign-up: the value `open` needs `--auth on`; without it everybody is the administrator".to_owned(),
             ));
         }
         let issuers = issuers::parse(self.issuer.unwrap_or_default())?;
@@ -66,12 +66,14 @@ impl Settings {
         let cors_origins: Vec<String> = cors_origins.collect::<Result<_, _>>()?;
         if !cors_origins.is_empty() && !enforced {
             return Err(InvalidConfig(
-                "cors-origin: it needs `--auth on`; without it, those web pages could act as root".to_owned(),
+                "cors-origin: this setting needs `--auth on`; without it, web pages from those origins could act \
+                 as root"
+                    .to_owned(),
             ));
         }
         if !issuers.is_empty() && !enforced {
             return Err(InvalidConfig(
-                "issuer: it needs `--auth on`; without it nobody has to sign in".to_owned(),
+                "issuer: this setting needs `--auth on`; without it nobody has to sign in".to_owned(),
             ));
         }
         let trusted_proxies = parse_networks("trusted-proxy", self.trusted_proxy)?;
@@ -160,7 +162,7 @@ fn parse_origin(text: &str) -> Result<String, InvalidConfig> {
 fn parse_audit(path: PathBuf) -> Result<Target, InvalidConfig> {
     match path.as_os_str().as_encoded_bytes() {
         b"" => Err(InvalidConfig(
-            "audit: it is empty; give a file, or `-` for standard output".to_owned(),
+            "audit: the value is empty; give a file, or `-` for standard output".to_owned(),
         )),
         b"-" => Ok(Target::StandardOutput),
         _ => Ok(Target::File(path)),

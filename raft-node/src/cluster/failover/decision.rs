@@ -7,11 +7,12 @@ use quorate_storage::log::LogId;
 
 use crate::raft::quorum::each_has_quorum;
 
-/// Returns the node that should campaign. `lost` maps each node that has lost the leader of one and the same vote to
-/// its last log id. `configs` holds the voters: one set, or two during a membership change.
+/// Returns the node that should campaign. `lost` maps each node that considers the leader dead to its last log id; all
+/// of them must mean the same leader in the same term. `configs` holds the voters: one set, or two during a membership
+/// change.
 ///
 /// Returns `None` unless the nodes in `lost` could elect a new leader, which takes a majority of each set. So a live
-/// leader that only a few nodes have lost is left alone.
+/// leader that only a few nodes consider dead is left alone.
 ///
 /// The candidate is the voter in `lost` with the most complete log (Raft paper, section 5.4.1), so that all of them can
 /// vote for it. The smallest id breaks ties, so that all of them choose the same candidate.

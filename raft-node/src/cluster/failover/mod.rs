@@ -37,8 +37,8 @@ pub use inbound::{Inbound, InboundGuard};
 pub use preconnect::keep_connections_open;
 pub use watch::watch_leader;
 
-/// The number of failed probes in a row after which the leader counts as unreachable. A leader that merely exits may
-/// cause two: one as its process ends, and one as its listener closes.
+/// The number of failed probes in a row after which the leader counts as unreachable. It is more than two, because a
+/// normal exit of the leader can fail two probes: one as its process ends, and one as its listener closes.
 const FAILED_PROBES_MAX: u32 = 3;
 
 /// The evidence that a leader's process is gone.
@@ -46,8 +46,9 @@ const FAILED_PROBES_MAX: u32 = 3;
 pub(crate) enum Evidence {
     /// The leader's address refuses connections.
     Refused,
-    /// Another run of the leader's process answered. So the run that led has ended, even if the node still has
-    /// connections. Only connections with a number below `links_before` can belong to the old run.
+    /// A new process answered at the leader's address. So the process that was the leader has ended, even if
+    /// connections from that node are open. Only connections with a number below `links_before` can belong to the old
+    /// process.
     Restarted { links_before: u64 },
 }
 
@@ -74,7 +75,8 @@ pub enum Cause {
 #[derive(Debug)]
 pub struct Failover {
     pub inbound: Inbound,
-    /// The vote of the leader that was found dead, and the evidence. It is meaningless once the vote has changed.
+    /// The leader that was found dead, identified by its Raft vote (term and node id), and the evidence. The value is
+    /// meaningless once this node's vote has changed.
     dead_leader: channel::Sender<Option<(Vote, Evidence)>>,
     /// The number of probes in a row that reached nothing, or something other than the leader.
     failed_probes: AtomicU32,
@@ -99,7 +101,8 @@ impl Failover {
         }
     }
 
-    /// Returns whether this node cannot reach its leader. The leader may still be receiving this node's replies.
+    /// Returns whether this node's probes cannot reach its leader. The link may be broken in only one direction, so the
+    /// leader may still be receiving this node's replies.
     pub fn misses_leader(&self) -> bool {
         self.failed_probes.load(Ordering::Relaxed) >= FAILED_PROBES_MAX
     }
@@ -133,8 +136,8 @@ impl Failover {
         self.metrics.won(cause);
     }
 
-    /// Returns whether the process of the leader with this vote is gone, and everything it sent to this node is in the
-    /// log.
+    /// Returns whether the process of `leader` is gone, and everything that it sent to this node is in the log. The
+    /// leader is identified by its Raft vote (term and node id).
     pub fn is_lost(&self, leader: Vote) -> bool {
         let found = *self.dead_leader.borrow();
         match found {
@@ -156,7 +159,7 @@ impl Failover {
             if self.is_lost(leader) {
                 return;
             }
-            // Both senders live as long as `self`.
+            // Waiting on the two channels cannot fail, because both senders live as long as `self`.
             tokio::select! {
                 biased;
                 _ = found.changed() => {}

@@ -45,8 +45,8 @@ impl Prober {
         match probe {
             Probe::Met(_) => (self.pause, self.timeout) = (PAUSE_MIN, self.timeout_min),
             Probe::Silent => self.timeout = (self.timeout * 2).min(DIAL_TIMEOUT),
-            // Keep the time-out. A slow refusal will be just as slow next time, and a probe that timed out first would
-            // clear the evidence that the leader is gone.
+            // Do not shorten the time-out. If the connection was refused slowly, the next refusal will be just as slow.
+            // A probe that timed out before it would clear the evidence that the leader is gone.
             Probe::Refused | Probe::Unclear => {}
         }
         probe

@@ -18,20 +18,22 @@ use crate::peers::Purpose;
 use crate::peers::frame::{LostLeaderReply, PROTOCOL_FAILOVER, Reply, Request};
 use crate::raft::types::{TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 
-/// How long a voter may take to check the leader itself before it answers. A process that has just died is detected
-/// within a few milliseconds, and a live one is not worth a longer wait.
+/// How long a voter may probe the leader before it answers whether that leader is dead. The time is short, because a
+/// process that has just died is detected within a few milliseconds.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(200);
 /// The extra time allowed for the network, including opening a connection.
 const NETWORK_ALLOWANCE: Duration = Duration::from_millis(100);
-/// The two times above, in round trips; the longer value applies. Checking the leader takes one round trip if nothing
-/// listens. The request takes one each for TCP, TLS, the handshake and the question.
+/// The equivalents of `CHECK_TIMEOUT` and `NETWORK_ALLOWANCE` in network round trips; in each case the longer time
+/// applies. Probing the leader takes one round trip if nothing listens at its address. Asking a voter takes one each
+/// for TCP, TLS, the peer handshake and the request.
 const CHECK_ROUND_TRIPS: u32 = 3;
 const NETWORK_ROUND_TRIPS: u32 = 5;
 /// How long to wait for the remaining voters once enough have answered. One of them may have a longer log.
 const STRAGGLER_WAIT: Duration = Duration::from_millis(20);
 /// The first pause between two rounds of asking the voters. By then the candidate has campaigned, or is unable to.
 const RETRY_DELAY_MIN: Duration = Duration::from_millis(50);
-/// The longest such pause. If too few nodes are left, no election can succeed, so asking often is pointless.
+/// The longest pause between two rounds of asking the voters. If too few nodes are left, no election can succeed, so
+/// asking often is pointless.
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 impl<S: StateStore> NodeCore<S> {
@@ -54,7 +56,8 @@ impl<S: StateStore> NodeCore<S> {
         Some((to_stored_vote(vote), last_log_id.map(to_stored_log_id)))
     }
 
-    /// Answers another voter that asks whether this node has also lost the leader with this vote.
+    /// Answers another voter that asks whether this node also considers `leader` dead. The leader is identified by its
+    /// Raft vote (term and node id).
     pub async fn answer_lost_leader(&self, leader: Vote, within: Duration) -> LostLeaderReply {
         let not_lost = LostLeaderReply {
             lost: false,
@@ -77,8 +80,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Waits until the leader with this vote is lost, then keeps trying to replace it. Never returns: the caller drops
-    /// the future when the vote changes.
+    /// Waits until `leader` is found dead, then keeps trying to have a new leader elected. Never returns: the caller
+    /// drops the future when this node's Raft vote changes.
     pub(super) async fn replace_leader(&self, leader: Vote) {
         self.failover.wait_until_lost(leader).await;
         let sign = self
@@ -118,7 +121,9 @@ impl<S: StateStore> NodeCore<S> {
         match candidate(configs, &lost) {
             Some(id) if id == self.book.id => self.campaign(leader, last_log_id).await,
             Some(id) => tracing::info!(candidate = id, "another node is the candidate to replace the leader"),
-            None => tracing::info!(lost = ?lost.keys(), "too few nodes have lost the leader to replace it"),
+            None => {
+                tracing::info!(lost = ?lost.keys(), "too few voters have lost contact with the leader to elect a new one")
+            }
         }
     }
 
@@ -178,7 +183,7 @@ impl<S: StateStore> NodeCore<S> {
                 None
             }
             Err(error) => {
-                tracing::debug!(peer = id, %error, "a voter did not say whether it has lost the leader");
+                tracing::debug!(peer = id, %error, "a voter did not say whether it has lost contact with the leader");
                 None
             }
         }
@@ -202,6 +207,6 @@ impl<S: StateStore> NodeCore<S> {
         };
         // No campaign was started. Clear the failover term, so that a real hand-over by the leader uses normal votes.
         self.failover.begin(Cause::Failover, 0);
-        tracing::info!(reason = refused, "failed to start the campaign");
+        tracing::info!(reason = refused, "failed to start an election to replace the leader");
     }
 }

@@ -50,11 +50,12 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
     }
 }
 
-/// Probes whether the process of the leader with this vote is alive. Probes again whenever the connection closes or
-/// another node asks.
+/// Probes whether the process of `leader` is alive. Probes again whenever the connection closes or another node asks
+/// about the leader.
 async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
     let failover = &core.failover;
-    // Learn the leader's run id only while it leads. An id seen before its election might belong to an earlier run.
+    // The run id of the leader's process, which changes at every restart. Learn it only while that node leads, because
+    // an id seen before its election might belong to an earlier process.
     let mut known_run = None;
     let mut prober = Prober::new(core.round_trips.expected());
     loop {
@@ -71,8 +72,8 @@ async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
                 if restarted(known_run, run) {
                     let links_before = failover.inbound.next();
                     failover.set_evidence(leader, Some(Evidence::Restarted { links_before }));
-                    // The old run cannot return, so stop probing. `Failover::lost` notices when its connections have
-                    // closed.
+                    // The leader's old process cannot come back, so stop probing. `Failover::is_lost` becomes true once
+                    // that process's connections have closed.
                     std::future::pending::<()>().await;
                 }
                 known_run = known_run.or(run);
@@ -91,8 +92,8 @@ async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
     }
 }
 
-/// Returns whether the run that answered differs from the run that was seen leading. Older builds report no run id, so
-/// their restarts are not detected.
+/// Returns whether the leader's process has restarted: the run id that just answered (`met`) differs from the one seen
+/// while it led (`known`). Older builds report no run id, so their restarts are not detected.
 fn restarted(known: Option<u128>, met: Option<u128>) -> bool {
     known.zip(met).is_some_and(|(known, met)| known != met)
 }

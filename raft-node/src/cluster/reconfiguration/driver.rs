@@ -125,8 +125,14 @@ impl<S: StateStore> NodeCore<S> {
                     tracing::info!(node = id, "a node was made a learner");
                     None
                 }
-                Ok(Err(error)) => Some((ChangeStep::Contacting, format!("failed to make it a learner: {error}"))),
-                Err(_) => Some((ChangeStep::Contacting, "no majority confirmed it in time".to_owned())),
+                Ok(Err(error)) => Some((
+                    ChangeStep::Contacting,
+                    format!("failed to add the new node as a learner (non-voting member): {error}"),
+                )),
+                Err(_) => Some((
+                    ChangeStep::Contacting,
+                    "no majority confirmed the addition of the new node in time".to_owned(),
+                )),
             },
             Err(ContactError::Retryable(reason)) if pending.since.elapsed() < CONTACT_TIMEOUT => {
                 Some((ChangeStep::Contacting, reason))
@@ -167,10 +173,10 @@ impl<S: StateStore> NodeCore<S> {
             .await
             .map_err(|error| ContactError::Retryable(error.to_string()))?;
         let greeted = &connection.greeted;
-        // A node that an earlier leader began to add already has entries and a vote. They belong to this cluster's log,
-        // so keeping them is correct, as for any server, and losing them would not be. A node learns the cluster id
-        // only from a member that knows its store, or through `--join` while it is still empty. Removed ids are refused
-        // before this point.
+        // Accept a non-empty node if it has this cluster's id: an earlier leader began to add it. Its log entries and
+        // its vote belong to this cluster, so it must keep them, like any Raft server. The id can be trusted, because a
+        // node learns it only from a member that knows its store, or through `--join` while it is still empty. Ids of
+        // removed nodes are refused before this point.
         let is_of_this_cluster = greeted.cluster_id.is_some() && greeted.cluster_id == self.book.cluster_id();
         if !greeted.empty && !is_of_this_cluster {
             return Err(ContactError::Permanent(
@@ -180,7 +186,9 @@ impl<S: StateStore> NodeCore<S> {
         let members = self.book.members();
         if members.values().any(|member| member.store_id == greeted.store_id) {
             return Err(ContactError::Permanent(
-                "another member has the same store id".to_owned(),
+                "another member has the same store id, so the new node's data directory is probably a copy: \
+                 start it with an empty one"
+                    .to_owned(),
             ));
         }
         let status = match connection.call(Request::Status, DIAL_TIMEOUT).await {

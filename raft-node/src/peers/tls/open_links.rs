@@ -50,7 +50,8 @@ impl OpenLinks {
         if connections > 0 {
             tracing::info!(
                 connections,
-                "ended the connections of an authority that is no longer trusted"
+                "ended the connections of an authority (CA) that is no longer trusted: these peers need a \
+                 certificate from a trusted CA"
             );
         }
     }

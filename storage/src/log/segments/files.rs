@@ -17,7 +17,8 @@ use crate::small_file;
 const FILL_BYTES: usize = 64 << 10;
 /// The size of a new log's first segment. Sizes double from there, because many logs stay small.
 const FIRST_BYTES: u64 = 1 << 20;
-/// Spare files may take up at most `1 / SPARE_SHARE` of the free disk space.
+/// Spare files (purged segments that are kept for reuse) may take up at most `1 / SPARE_SPACE_DIVISOR` of the free disk
+/// space.
 const SPARE_SPACE_DIVISOR: u64 = 4;
 const SUFFIX: &str = "log";
 
@@ -56,7 +57,7 @@ impl Spares {
         self.trim();
     }
 
-    /// Deletes spare files until they fit their share of the free disk space.
+    /// Deletes spare files until they take up at most `1 / SPARE_SPACE_DIVISOR` of the free disk space.
     pub(super) fn trim(&self) {
         let free_bytes = nix::sys::statvfs::statvfs(&self.dir)
             .map(|stat| stat.blocks_available().saturating_mul(stat.fragment_size()))
@@ -176,7 +177,8 @@ fn make(dir: &Path, number: u64, bytes: u64, from: Origin) -> io::Result<File> {
         file.set_len(bytes)?;
     }
     let zeros_from = match from {
-        // Clear the whole file. Records of the torn write could be mistaken for the continuation of the next write.
+        // Clear the whole file. It may hold records of a write that a crash interrupted, and those could be mistaken
+        // for the continuation of the next write.
         Origin::Existing => 0,
         Origin::New | Origin::Spare(_) => found.min(bytes),
     };

@@ -38,7 +38,7 @@ use crate::small_file;
 pub(super) struct Segments {
     dir: PathBuf,
     spares: Arc<Spares>,
-    /// Held for look-ups only.
+    /// The lock is held for look-ups only.
     shared: Mutex<Shared>,
     /// The log's file lock, held as long as a reader or the writer exists.
     _lock: Option<File>,
@@ -74,11 +74,13 @@ impl Segments {
         let mut files = Files::new(spares.clone());
         let tail = match tail {
             Some(tail) => {
-                // Clear the leftover bytes. A record in them could be mistaken for the one that follows the next write.
+                // Clear the leftover bytes after the end of the log. An old record among them could be mistaken for the
+                // continuation of the next write.
                 if scraps {
                     files::clear(&tail.file, tail.offset)?;
                 }
-                // The last write may exist only in the page cache. All earlier writes were synced.
+                // Write the last batch again, because after a crash it may exist only in the page cache. All earlier
+                // writes were synced.
                 files::rewrite(&tail.file, tail.last_write, tail.offset)?;
                 tail.file.sync_data()?;
                 files.prepare_in_background(tail.segment + 1)?;
@@ -213,8 +215,8 @@ impl Backend for Writer {
         let mut next_record = self.tail.next_record;
         let bytes: usize = changes.iter().map(PendingRecord::bytes).sum();
         let full = self.tail.offset.saturating_add(bytes as u64) > self.files.bytes_of(self.tail.segment);
-        // If the batch purges whole segments, begin a new segment. They can be released once its first record says that
-        // they are not needed.
+        // If the batch purges whole segments, begin a new segment. The purged segments can be released once the new
+        // segment's first record says that they are not needed.
         let first_needed = self.first_needed(batch);
         let begins = full || first_needed.is_some();
         let segment = self.tail.segment + u64::from(begins);

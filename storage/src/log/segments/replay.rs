@@ -67,7 +67,8 @@ pub(in crate::log) fn replay_with(
 }
 
 /// Reads a damaged log for a caller that already has the entries below index `needed`. Starts at the newest segment
-/// that is preceded only by such entries, and stops at the next damage. Returns `None` if there is no such segment.
+/// before which all entries are below `needed`, and stops at the next damage. Returns `None` if there is no such
+/// segment.
 pub(in crate::log) fn replay_damaged(
     dir: &Path,
     options: &LogOptions,
@@ -113,7 +114,7 @@ struct Log<'a> {
     on_entry: &'a mut dyn FnMut(&Record),
     group: u32,
     state: LogState,
-    /// The entries are `first <= index < next`.
+    /// The index of the first entry. The log holds the entries with `first <= index < next`.
     first: u64,
     next: u64,
     cache: Cache,
@@ -280,7 +281,8 @@ impl<'a> Log<'a> {
         for run in self.runs.iter() {
             let (from, to) = (run.first.max(self.first), run.next.min(cached));
             if from < to {
-                // A record's cost differs from its size on disk by a constant.
+                // Estimate each entry's size as `Record::cost_bytes` counts it, which is its size on disk plus a
+                // constant.
                 let each = run.bytes / (run.next - run.first) + COST_DIFFERENCE;
                 uncached.push((to, each * (to - from)));
             }

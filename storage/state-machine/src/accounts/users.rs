@@ -676,7 +676,8 @@ pub(crate) fn patch_attributes(field: &mut Option<String>, patch: Patch<String>)
         Patch::Keep => {}
         Patch::Remove => *field = None,
         Patch::Set(patch) => {
-            // Both texts were canonical when they were stored or checked.
+            // The merge fails only if the state is corrupt, because both texts were made canonical when they were
+            // stored or checked.
             let merged = attributes::merge(field.as_deref(), &patch).map_err(Fatal::Corrupt)?;
             if merged.len() > ATTRIBUTES_BYTES_MAX {
                 let (bytes, bytes_max) = (merged.len() as u64, ATTRIBUTES_BYTES_MAX as u64);

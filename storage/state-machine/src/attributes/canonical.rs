@@ -18,7 +18,8 @@ const EMBEDDING_KEY: &str = r#""$serde_json::private::RawValue""#;
 /// The maximum nesting of `EMBEDDING_KEY` objects in a request. Each level costs a copy of the text and more stack.
 /// Apply has no limit, because it must agree with released builds on everything that they have put into the log.
 const EMBEDDINGS_MAX: usize = 2;
-/// The longest invalid text for which `serde_json` is asked for an error message. It builds a tree to produce one.
+/// The maximum length of an invalid text for which `serde_json` supplies the error message. The length is limited
+/// because `serde_json` builds a tree of the text to produce the message.
 const EXPLAINED_BYTES_MAX: usize = 1 << 10;
 
 /// Returns the canonical form, or `None` if that is longer than `bytes_max` bytes. A value over the limit is dropped at
@@ -54,7 +55,8 @@ fn explain(text: &str, at: usize) -> String {
 }
 
 fn rewrite(text: &str, bytes_max: usize, embeddings_left: Option<usize>) -> Result<Option<String>, Malformed> {
-    // Offsets have 32 bits, and a number may become five times as long.
+    // Reject a text whose output might not fit 32-bit offsets. In canonical form, a number may become five times as
+    // long.
     if text.len() > u32::MAX as usize / 5 {
         return Ok(None);
     }

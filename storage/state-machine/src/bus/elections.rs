@@ -69,7 +69,8 @@ pub struct Candidate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ElectionsRow {
     candidates: u32,
-    /// The last revision that deleted an election. An election without a row has not changed since then.
+    /// The last revision that deleted any election. An election that does not exist has not changed since this
+    /// revision.
     emptied: Revision,
 }
 
@@ -105,7 +106,8 @@ impl Rules for PutCandidate {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
-        // This is usually a renewal, and a full disk must not make leaders lose their elections.
+        // Accept the command even if the disk is almost full. It is usually a renewal, and refusing it would make
+        // leaders lose their elections.
         frees_space: true,
     };
 

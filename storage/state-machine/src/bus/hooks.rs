@@ -43,12 +43,12 @@ impl fmt::Debug for Endpoint {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Hook {
     pub endpoint: Endpoint,
-    /// The user who last put the hook. The hook runs only while this user has the right to create it.
+    /// The user who last created or replaced the hook. The hook runs only while this user has the right to create it.
     pub maker: UserId,
     pub paused: Option<Paused>,
 }
 
-/// The reason why a hook is paused. Putting the hook again resumes it. Tags are never reused.
+/// The reason why a hook is paused. Replacing the hook's settings resumes it. Stored variant tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Paused {
     Gone,
@@ -71,8 +71,8 @@ impl Paused {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutHook {
     pub hook: String,
-    /// The URL and secret. An existing hook keeps its old secret, unless it is taken over from a user who is neither an
-    /// admin nor a service.
+    /// The URL and secret. An existing hook keeps its old secret, except when another user replaces a hook whose
+    /// creator is neither an admin nor a service.
     pub endpoint: Endpoint,
     pub wanted: ChangeSelector,
 }
@@ -201,7 +201,8 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
     };
     Ok(match room {
         _ if who.may_use_bus() => true,
-        // A deleted room has nothing left to protect, and the hook must still deliver the deletion.
+        // Keep the hook running if its room was deleted. There is nothing left to protect, and the hook must still
+        // deliver the deletion.
         Some(room) => read.role(&who, room)? == Some(Role::Owner) || read.row(at::Room { room })?.is_none(),
         None => false,
     })

@@ -139,7 +139,8 @@ impl Rules for RenewLock {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
-        // A renewal overwrites existing rows, and a full disk must not make holders lose their locks.
+        // Accept a renewal even if the disk is almost full. It only overwrites existing rows, and refusing it would
+        // make holders lose their locks.
         frees_space: true,
     };
 
@@ -251,7 +252,8 @@ pub(crate) fn matches_revision<V: View>(
         return Ok(rev.is_none());
     };
     let live = holders(read, id, &row, now_ms)?.len();
-    // An expired holder counts as a change, even before the sweep has given it a revision.
+    // If a holder has expired but is still stored, the lock counts as changed, although its revision has not been
+    // updated yet.
     let counted = usize::from(row.holder.is_some()) + row.sharers.0.count as usize;
     Ok(rev.map_or(live == 0, |rev| rev == row.rev && live == counted))
 }
@@ -259,7 +261,8 @@ pub(crate) fn matches_revision<V: View>(
 /// Handles a lock's timer. A held lock passes to the next waiter, and a free lock is deleted.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Result<(), Stop> {
     let mut row = must_lock(context, id)?;
-    // The same sweep may have removed a shared holder, which moves the timer.
+    // Do nothing if the timer has been postponed. That happens when the same expiry sweep has already removed a shared
+    // holder of this lock.
     if row.timer_ms > context.now_ms() {
         return Ok(());
     }
@@ -350,7 +353,8 @@ fn find_own_grant<V: View>(
     let Some((id, row)) = find(&read, name)? else {
         return Err(Refusal::NoLock { lock: name.to_owned() }.into());
     };
-    // Check for a break first, because another user may hold the lock by now.
+    // First check whether the lock was forcibly taken from this token's holder. Another user may hold the lock by now,
+    // and the ownership check below would give a misleading refusal.
     breaking::check_not_broken(&row, token)?;
     let named = holder_with(&read, id, &row, token, now_ms)?;
     let exclusive = row.holder.as_ref().filter(|holder| holder.expires_ms > now_ms);

@@ -23,14 +23,15 @@ use crate::ids::Revision;
 use crate::{fields, names};
 
 pub const KEY_BYTES_MAX: usize = 256;
-/// The same limit as for a message's text.
+/// The maximum size of a record's value, the same as for a message's text.
 pub const VALUE_BYTES_MAX: usize = user_data::VALUE_BYTES_MAX;
-/// A page ends with the record that brings its values above this. Parsed JSON takes many times the memory of its text.
+/// The size limit of a page. The record whose value exceeds the limit is the page's last. The limit is low because
+/// parsed JSON takes many times the memory of its text.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 /// A page reads this many records at a time, so that it reads few beyond its byte limit.
 const READ_BATCH: u32 = 32;
 pub const TTL_MS_MIN: u64 = 100;
-/// A year.
+/// The maximum ttl of a record: one year.
 pub const TTL_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -77,7 +77,8 @@ pub struct ServiceCount {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ServicesRow {
     instances: u32,
-    /// The last revision at which any service lost its last instance. A service without a row has not changed since.
+    /// The last revision at which any service lost its last instance. A service that does not exist has not changed
+    /// since this revision.
     emptied: Revision,
 }
 
@@ -149,7 +150,8 @@ impl Rules for PutInstance {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: false,
-        // Most of these commands are heartbeats. They must pass on a full disk, or the registry would become empty.
+        // Accept the command even if the disk is almost full. It is usually a heartbeat, and refusing heartbeats would
+        // make all instances expire.
         frees_space: true,
     };
 

@@ -147,7 +147,8 @@ impl Rules for Transact {
         context.caller.check_bus()?;
         context.check_conditions(None)?;
         context.drop_conditions();
-        // Store the clock, so that no later read sees something as live that a condition found expired.
+        // Store the clock. Otherwise a later read could use an earlier time, and see an item as live that a condition
+        // found expired.
         context.persist_clock();
         let mut succeeded = true;
         for condition in &self.conditions {
@@ -213,8 +214,8 @@ impl Subject {
 }
 
 impl Condition {
-    /// Returns whether the condition holds. It needs no access check, because callers that may use the bus may read
-    /// every room.
+    /// Returns whether the condition holds. It needs no access check, because only admins and services may run
+    /// transactions, and their conditions may test every room.
     fn holds<V: View>(&self, read: &Reader<'_, V>, now_ms: u64) -> Result<bool, Fatal> {
         let found = match &self.subject {
             Subject::Record { collection, key } => records::find(read, collection, key, now_ms)?.map(|it| it.rev),
@@ -267,7 +268,10 @@ fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejec
     for (index, operation) in operations.iter_mut().enumerate() {
         let checked = match is_allowed(operation) {
             true => operation.check(),
-            false => Err(Rejection::new(Code::BadRequest, "not allowed in a transaction")),
+            false => Err(Rejection::new(
+                Code::BadRequest,
+                "this operation is not allowed in a transaction",
+            )),
         };
         checked.map_err(|wrong| with_prefix(&operation_name(succeeded, index), wrong))?;
     }

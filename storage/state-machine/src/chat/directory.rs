@@ -31,7 +31,7 @@ impl TypedQuery for FindRooms {
 
     fn check(&self) -> Result<(), Rejection> {
         if self.wanted.len() > QUERY_BYTES_MAX {
-            let detail = format!("q must be at most {QUERY_BYTES_MAX} bytes");
+            let detail = format!("the search text `q` must be at most {QUERY_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         check_limit(self.limit)

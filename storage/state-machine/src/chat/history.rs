@@ -56,7 +56,8 @@ pub enum Page {
     Before(Seq),
     /// The page with the seq in its middle.
     Around(Seq),
-    /// The page that starts at the first message whose running maximum of `sent_at` reaches this time, in milliseconds.
+    /// The page that starts at this time, in milliseconds. `sent_at` need not increase with the seq, so the page starts
+    /// at the first message whose `sent_at` is at or after the time.
     At(u64),
 }
 

@@ -85,8 +85,9 @@ impl NewMessage {
 }
 
 impl SendMessages {
-    /// Applies the smaller limit on attributes of cluster versions before [`RECEIPTS`]. All nodes must apply it while
-    /// the cluster may contain an older build. Call it after the command's own check.
+    /// Checks message attributes against the smaller size limit that applies below cluster version [`RECEIPTS`]. All
+    /// nodes must enforce that limit while the cluster may contain an older build. Call this after the command's own
+    /// check.
     pub(crate) fn check_before_receipts(&self) -> Result<(), Rejection> {
         let mut attributes = self.messages.iter().filter_map(|message| message.attributes.as_deref());
         attributes.try_for_each(|text| fields::attributes_bytes(text, ATTRIBUTES_BYTES_MAX))
@@ -349,7 +350,8 @@ fn send_one<V: View>(
         let thread = message.thread.0;
         mentions::put(context, MessageLocation { room, thread, seq }, sender.id, &called);
     } else if message.thread.0.is_some() {
-        // An imported reply adds no unread mentions. Clients cannot see that from the message, so send them the counts.
+        // An imported reply adds no unread mentions. Clients cannot see that from the message, so send the mentioned
+        // users their unread counts.
         recounted.extend(&called.users);
         push::mark_imported_reply(context, room, seq)?;
     }

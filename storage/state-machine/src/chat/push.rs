@@ -1,7 +1,7 @@
 //! Push notifications: users' devices, their push settings, and which notifications are due.
 //!
-//! Sending a message writes no notification rows. The leader follows the journal with [`FindDue`], and claims the
-//! notifications that it is about to send with [`ClaimDue`]. If several nodes claim the same range, only one succeeds
+//! Sending a message writes no notification rows. The leader follows the journal with [`FindDue`]. Before it sends
+//! notifications, it reserves (claims) them with [`ClaimDue`]. If several nodes claim the same range, only one succeeds
 //! (docs/adr/0021-notifications.md).
 
 mod claims;

@@ -39,7 +39,8 @@ pub struct ReadState {
 impl ReadState {
     pub(crate) fn of(tail: &RoomTailRow, member: &MemberRow) -> Self {
         let read = match member.joined_rev.0 {
-            // The member joined before unread counts existed. All messages from before the counts began count as read.
+            // The member joined before cluster version 4, which introduced unread counts. All messages from before that
+            // version count as read.
             Revision(0) => {
                 let old = tail.uncounted_through.0.unwrap_or(tail.last_seq);
                 member.read.0.max(member.joined_seq).max(old)
@@ -181,7 +182,7 @@ pub fn check(rooms: &[Receipt]) -> Result<(), Rejection> {
         if receipt.read.is_none() && receipt.delivered.is_none() {
             return Err(Rejection::new(
                 Code::BadRequest,
-                "a receipt must set read, delivered or both",
+                "a receipt must set `read`, `delivered` or both",
             ));
         }
         names::check("room", &receipt.room)

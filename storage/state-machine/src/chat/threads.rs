@@ -24,11 +24,11 @@ use crate::ids::{RoomId, Seq, UserId};
 use crate::moderation::bans;
 use crate::names;
 
-/// The maximum number of a member's receipts for removed threads that are deleted each time the member reads a thread.
+/// Each time a member reads a thread, up to this many of the member's read receipts for removed threads are deleted.
 const STALE_RECEIPTS_REMOVED_MAX: usize = 10;
 /// The maximum number of the reader's mentions, newest first, that are checked when a thread is marked as read.
 const MENTIONS_READ_MAX: usize = 1000;
-/// The number of mentions read per scan where there is no index by thread.
+/// The number of mentions read per scan, for replies that are too old to be in the index of mentions by thread.
 const MENTIONS_PER_SCAN: usize = 20;
 
 /// The summary of a thread, keyed by its root message.
@@ -36,7 +36,8 @@ const MENTIONS_PER_SCAN: usize = 20;
 pub struct ThreadRow {
     replies: u64,
     last_seq: Seq,
-    /// `None` if no reply was sent since cluster version 5. See [`Self::unindexed_through`].
+    /// The seq of the last reply from before cluster version 5. `None` if no reply has been sent since that version.
+    /// See [`Self::unindexed_through`].
     unindexed_through: Since<5, Option<Seq>>,
 }
 
@@ -163,8 +164,8 @@ fn put_read<V: View>(
     let mut calls = unindexed_mentions(context, (room, thread), user, unindexed)?;
     calls.extend(indexed_mentions(context, (room, thread), user, row.seq)?);
     let is_called = calls.iter().any(|seq| *seq > behind);
-    // Mentions that the member has already read in the room are not counted, so deleting only those is not worth a
-    // revision.
+    // Delete the mentions only if the thread's receipt has advanced, or if one of them is still unread. Mentions that
+    // the member has already read in the room are not counted, so deleting only those is not worth a new revision.
     if further || is_called {
         for seq in calls {
             let thread = Some(thread);
@@ -230,7 +231,8 @@ fn unindexed_mentions<V: View>(
             None => break,
         }
     }
-    // The mentions that were skipped count towards the limit too.
+    // Apply `MENTIONS_READ_MAX` to all of the user's mentions in the range, including those outside this thread that
+    // the loop skipped.
     if let Some(&oldest) = found.last() {
         let counted = newest_calls(oldest, seqs.end, MENTIONS_READ_MAX)?;
         found.retain(|seq| Some(seq) >= counted.last());

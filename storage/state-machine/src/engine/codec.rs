@@ -30,8 +30,8 @@ impl Kind {
     pub const OUTCOME: Self = Self::new(3, "Outcome");
     /// An [`Self::ENVELOPE`] that may be delayed to share an entry with others.
     pub const PATIENT_ENVELOPE: Self = Self::new(4, "PatientEnvelope");
-    // 16..=63 and 128..: rows of the state machine, which `keys` lists. 64..=95: storage (log records, vote, applied).
-    // 96..=127: frames between peers.
+    // Tags 16..=63 and 128.. are for the rows of the state machine, which `keys` lists. Tags 64..=95 are for storage
+    // (log records, vote, applied), and 96..=127 for frames between peers.
     pub const LOG_RECORD: Self = Self::new(64, "LogRecord");
     pub const VOTE: Self = Self::new(65, "Vote");
     pub const LOG_ID: Self = Self::new(66, "LogId");
@@ -69,15 +69,16 @@ const SCRATCH_BYTES_MAX: usize = 64 << 10;
 
 thread_local! {
     static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
-    /// The form of the value being encoded or decoded, and the form that its non-empty fields need.
+    /// Two format versions (forms): that of the value being encoded or decoded, and the oldest one that can hold the
+    /// value's non-empty fields.
     static FORM: Cell<(u8, u8)> = const { Cell::new((FORM_FIRST, FORM_FIRST)) };
 }
 
-/// The form of values that have no non-empty [`Since`] field.
+/// The format version (form) of values in which every [`Since`] field is empty.
 pub const FORM_FIRST: u8 = 1;
-/// The first cluster version that has a form of its own.
+/// The first cluster version that introduced a new format version (form) for values.
 const FORMS_FROM: u8 = 4;
-/// The newest form that this build can read.
+/// The newest format version (form) that this build can read.
 const FORM_NEWEST: u8 = VERSION_MAX as u8;
 
 /// A field that was introduced in cluster version `V`. It stays empty (the default value) below that version.
@@ -136,7 +137,7 @@ pub fn encode<T: Encode>(kind: Kind, version: u8, value: &T) -> Vec<u8> {
     })
 }
 
-/// Encodes `kind`, the oldest form that can hold the value, and then the value.
+/// Encodes `kind`, the oldest format version (form) that can hold the value, and then the value.
 pub fn encode_formed<T: Encode>(kind: Kind, value: &T) -> Vec<u8> {
     let bytes = encode(kind, FORM_FIRST, value);
     match FORM.get() {
@@ -155,7 +156,7 @@ pub fn encode_formed_for<T: Encode>(version: u32, kind: Kind, value: &T) -> Vec<
     }
 }
 
-/// Returns the form of an encoded value.
+/// Returns the format version (form) of an encoded value.
 pub fn form(bytes: &[u8]) -> Option<u8> {
     bytes.get(1).copied()
 }
@@ -183,7 +184,7 @@ impl Writer for VecWriter<'_> {
     }
 }
 
-/// Decodes a value of this kind in any form that this build knows.
+/// Decodes a value of this kind in any format version (form) that this build knows.
 pub fn decode_formed<T: Decode<()>>(kind: Kind, bytes: &[u8]) -> Result<T, DecodeError> {
     decode(kind, known_form(bytes), bytes)
 }
@@ -193,8 +194,8 @@ pub fn borrow_decode_formed<'a, T: BorrowDecode<'a, ()>>(kind: Kind, bytes: &'a 
     borrow_decode(kind, known_form(bytes), bytes)
 }
 
-/// Returns the form of the bytes, clamped to the forms that this build knows. Decoding an unknown form then fails with
-/// a version mismatch.
+/// Returns the format version (form) of the bytes, clamped to the range that this build knows. Decoding bytes of an
+/// unknown form then fails with a version mismatch.
 pub(crate) fn known_form(bytes: &[u8]) -> u8 {
     form(bytes).unwrap_or(FORM_FIRST).clamp(FORM_FIRST, FORM_NEWEST)
 }

@@ -91,7 +91,8 @@ impl<'a> PackedEntry<'a> {
         }
     }
 
-    /// Returns whether an encoded entry is a mark, without decoding its commands.
+    /// Returns whether an encoded entry has no commands and so only marks a point in the log. Does not decode any
+    /// command.
     pub fn is_mark(bytes: &[u8]) -> Result<bool, DecodeError> {
         let ((_, commands), _) = codec::decode_prefix::<(EntryMeta, u64)>(Kind::PACKED_ENTRY, Self::VERSION, bytes)?;
         Ok(commands == 0)
@@ -194,7 +195,8 @@ pub enum Patch<T> {
     Set(T),
 }
 
-/// The node, and the run of its process, on which a client waits for a lock.
+/// Identifies where a client waits for a lock: the node, and the current run of that node's process (from one start to
+/// the next).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct WaiterNode {
     pub node: u64,
@@ -287,11 +289,12 @@ macro_rules! commands {
     };
 }
 
-// Tags are never reused, so add new commands at the end.
+// The list of all commands. A command's position is its encoded tag, and tags are never reused, so add new commands at
+// the end.
 //
-// `keyed` commands accept an idempotency key, and `once` commands do not. A session token is returned only once, and a
-// caller who has signed out cannot retry. The nodes' own commands need no key, because a node proposes them until they
-// take effect.
+// `keyed` commands accept an idempotency key, and `once` commands do not. Signing in is `once` because a session token
+// is returned only once. Signing out is `once` because the caller cannot retry afterwards. The nodes' own commands need
+// no key, because a node proposes them until they take effect.
 commands! {
     CreateUser -> User, keyed;
     UpdateUser -> User, keyed;

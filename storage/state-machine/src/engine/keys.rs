@@ -53,7 +53,7 @@ pub(crate) trait RowKey<'a>: Copy + Debug {
 /// The event that deletes a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum DeletedWith {
-    /// The code of the row's own concept deletes it.
+    /// The row is not deleted automatically. The module that writes it must delete it.
     Nothing,
     /// Deleting the user deletes the row. The key begins with the user.
     User,
@@ -145,14 +145,14 @@ macro_rules! keys {
     };
 }
 
-// The first number is the key's tag, and the second is the row's kind. Neither is ever reused, and a key's layout never
-// changes.
+// The table of all keys. In each line, the first number is the key's tag, and the second is the kind of its row.
+// Neither is ever reused, and a key's layout never changes.
 keys! {
     /// The space's counters and clock: one row, written with every change.
     System {} = 0x01, SystemRow = 16, Nothing;
     /// The cluster version. The row is absent at version 1.
     Version {} = 0x02, VersionRow = 29, Nothing;
-    /// The time of the next sweep of the expiry queue, and related counters.
+    /// The time at which the next item in the expiry queue may be due, and related counters.
     Timers {} = 0x03, TimersRow = 30, Nothing;
     /// The start of the journal.
     JournalStart {} = 0x04, JournalStartRow = 40, Nothing;
@@ -167,7 +167,7 @@ keys! {
     UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, Nothing;
     /// A session, by its token's hash.
     Session { token: TokenHash } = 0x12, SessionRow = 33, Nothing;
-    /// A session of the user, by the revision that created it.
+    /// A session of the user, keyed by the revision that created the session.
     UserSession { user: UserId, began: Revision } = 0x13, UserSessionRow = 34, Nothing;
 
     /// Marks a user as an admin. Used to check whether another admin exists.
@@ -180,7 +180,7 @@ keys! {
     Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User;
     /// A room that the user is invited to.
     UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, User;
-    /// A block of `other` by `user`.
+    /// Marks that `user` has blocked `other`.
     Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, User;
     /// Marks a user who has ever been blocked.
     Shunned { user: UserId } = 0x1c, EverBlockedRow = 59, User;
@@ -195,7 +195,7 @@ keys! {
     /// One value in the user's private data.
     Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, User;
 
-    /// The position up to which changes have been claimed for push notifications.
+    /// The position up to which a node has taken responsibility for sending push notifications.
     Notifier {} = 0x80, NotifierRow = 160, Nothing;
     /// The key that signs web push requests.
     PushKey {} = 0x81, PushKeyRow = 161, Nothing;
@@ -228,7 +228,7 @@ keys! {
 
     /// Marks a room that has a retention limit.
     Forgetful { room: RoomId } = 0x28, RetentionIndexRow = 128, Room;
-    /// The progress of redacting all messages of one sender, by the revision that started it.
+    /// The progress of a bulk redaction of one sender's messages, keyed by the revision that started the redaction.
     Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, Room;
     /// Marks an unfinished `Purge`.
     Purging { room: RoomId, began: Revision } = 0x2a, PendingPurgeRow = 130, Room;
@@ -242,7 +242,7 @@ keys! {
     ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
     /// A room event other than a send. `index` numbers the events of a revision, from 0.
     Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room;
-    /// An earlier text of a message, by the revision that set it.
+    /// An earlier text of a message, keyed by the revision that set the text.
     MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message;
 
     /// The reactions to a message, each with its count.
@@ -268,9 +268,9 @@ keys! {
     /// A user who has reported the message.
     Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
 
-    /// A file content, by its digest.
+    /// A file content, keyed by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;
-    /// A file content, by the revision that added it.
+    /// An index of file contents, keyed by the revision that added the content.
     Kept { since: Revision } = 0x71, ContentByRevisionRow = 141, Nothing;
     /// An uploaded file.
     File { file: FileId } = 0x72, FileRow = 142, Nothing;
@@ -292,7 +292,7 @@ keys! {
     /// The expiry queue for everything in [`Expiring`].
     Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
 
-    /// A report about a message, by the revision that created it.
+    /// A report about a message, keyed by the revision that created the report.
     Report { rev: Revision } = 0x43, ReportRow = 132, Nothing;
 
     /// A lock and its exclusive holder.
@@ -312,35 +312,36 @@ keys! {
     Elections {} = 0x56, ElectionsRow = 172, Nothing;
     /// An election and its leader.
     Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, Nothing;
-    /// A candidate, by the revisions that created the election and the candidate.
+    /// A candidate in an election. The key holds the revision that created the election, and the revision in which the
+    /// candidate registered.
     Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, Nothing;
 
-    /// A record, by its collection and key: see `joined`.
+    /// A record. `name` holds its collection and its key, combined by `joined`.
     Record<'a> { name: &'a str } = 0x90, RecordRow = 175, Nothing;
-    /// A record with a ttl, by the revision of its last change.
+    /// The expiry timer of a record that has a ttl, keyed by the revision of the record's last change.
     RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, Nothing;
 
     /// Counters over all services.
     Services {} = 0x92, ServicesRow = 177, Nothing;
     /// A service that has instances.
     Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, Nothing;
-    /// An instance, by its service and name: see `joined`.
+    /// An instance of a service. `name` holds the service's name and the instance's name, combined by `joined`.
     Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, Nothing;
-    /// An instance's expiry timer, by the revision of the instance's last change.
+    /// The expiry timer of a service instance, keyed by the revision of the instance's last change.
     InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, Nothing;
 
     /// The name of an object that a revision changed, for objects that have no numeric id for the journal.
     Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, Nothing;
     /// The settings of a consumer group or a hook.
     Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, Nothing;
-    /// A queue's cursor and pending changes, by the revision that created the queue.
+    /// A queue's cursor and pending changes, keyed by the revision that created the queue.
     Window { queue: Revision } = 0xa2, WindowRow = 202, Nothing;
     /// A dead letter of a queue.
     Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, Nothing;
-    /// An incoming hook, by the hash of its secret.
+    /// An incoming hook, keyed by its room and the hash of its secret.
     Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room;
 
-    /// The changes of a log entry, by its first revision.
+    /// The changes that one log entry made, keyed by the entry's first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
     /// A block of revisions in which the journal has a change of this kind.
     KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, Nothing;
@@ -355,16 +356,16 @@ keys! {
 /// An item in the expiry queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expiring {
-    /// A held lock loses its holder, and a free lock is deleted.
+    /// A lock's timer. When it expires, a held lock loses its holder, and a free lock is deleted.
     Lock(LockId),
     Waiter(LockId, Revision),
     Session(UserId, Revision),
     Sharer(LockId, FencingToken),
-    /// As in [`at::Candidate`].
+    /// An election candidate. The two revisions are the fields of [`at::Candidate`].
     Candidate(Revision, Revision),
-    /// As in [`at::RecordTimer`].
+    /// A record with a ttl. The revision is the key of its [`at::RecordTimer`].
     Record(Revision),
-    /// As in [`at::InstanceTimer`].
+    /// A service instance. The revision is the key of its [`at::InstanceTimer`].
     Instance(Revision),
 }
 

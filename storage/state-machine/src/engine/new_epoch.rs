@@ -81,7 +81,8 @@ impl NewEpoch {
         Ok(!waiters.is_empty())
     }
 
-    /// Rebuilds the expiry queue with only the records, one batch per call. Returns false when the queue is complete.
+    /// Rebuilds the expiry queue so that it holds only the records that have a ttl, one batch per call. Returns false
+    /// when the queue is complete.
     fn rebuild_expiry_queue(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
         let range = KeyGroup::all::<at::RecordTimer>().range(space);
@@ -123,7 +124,8 @@ impl NewEpoch {
             KeyGroup::all::<at::Service>(),
             KeyGroup::all::<at::Instance>(),
             KeyGroup::all::<at::InstanceTimer>(),
-            // These are read by position, and positions from the old epoch are refused.
+            // The following rows are read by position. They are useless in the new epoch, because positions from the
+            // old epoch are refused.
             KeyGroup::all::<at::Journal>(),
             KeyGroup::all::<at::KindBlock>(),
             KeyGroup::all::<at::Audit>(),

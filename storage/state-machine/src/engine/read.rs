@@ -70,7 +70,7 @@ impl AuthenticatedCaller {
         self.is_root() || self.role == UserRole::Admin
     }
 
-    /// Returns whether the caller is root, an admin or a service.
+    /// Returns whether the caller may use the bus (the APIs for services). Root, admins and services may.
     pub(crate) fn may_use_bus(&self) -> bool {
         self.is_admin() || self.role == UserRole::Service
     }

@@ -311,9 +311,9 @@ pub enum Refusal {
     TooManyDevices {
         devices_max: u64,
     },
-    /// The claim does not begin at the stored notification mark.
+    /// The range of notifications that a node tried to reserve does not begin at the stored notification cursor.
     NotClaimed,
-    /// The caller may not use the bus.
+    /// The caller may not use the bus (the APIs for services, such as the change feed).
     BusForbidden,
     NoRecord {
         collection: String,
@@ -527,17 +527,26 @@ impl Refusal {
                 files_max,
             } => format!("over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use"),
             Refusal::ClientIdOfOtherFiles { client_id, seq } => {
-                format!("client_id \"{client_id}\" belongs to message {seq}, which has other files")
+                format!(
+                    "client_id \"{client_id}\" was already used for message {seq}, which has different files: use a \
+                 new client_id"
+                )
             }
             Refusal::UploadAgain => "the file was not stored: upload it again with a new Idempotency-Key".to_owned(),
             Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another user an admin first"),
             Refusal::OnlySelfOrAdmin { user } => format!("only \"{user}\", admins and root may do this"),
             Refusal::TooManyNames { user, names_max } => {
-                format!("\"{user}\" has reached the limit of {names_max} former names: choose one of those names")
+                format!(
+                    "\"{user}\" has reached the limit of {names_max} former names, and can only be renamed to one of \
+                 those names"
+                )
             }
             Refusal::RootHasNoFeed => "root has no rooms and no feed: use a user's token or X-Quorate-User".to_owned(),
             Refusal::PositionGone { position } => {
-                format!("the position {position} has expired: load the overview and continue from its position")
+                format!(
+                    "the position {position} has expired: call GET /v1/overview and continue from the position that \
+                 it returns"
+                )
             }
             Refusal::WrongPasswordToken => "the password reset token is invalid, used or expired".to_owned(),
             Refusal::NoData { key } => format!("there is no data under the key \"{key}\""),
@@ -549,7 +558,7 @@ impl Refusal {
             }
             Refusal::UnknownThread { seq } => format!("thread: the room has no message {seq}"),
             Refusal::ThreadInThread { thread } => {
-                format!("thread: that message is itself a reply in the thread {thread}")
+                format!("thread: that message is itself a reply; to reply in its thread, set `thread` to {thread}")
             }
             Refusal::Banned { room, reason } => {
                 let reason = reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
@@ -572,7 +581,7 @@ impl Refusal {
                 format!("a user may have at most {devices_max} devices: remove one first")
             }
             Refusal::NotClaimed => "the claim does not cover the next unclaimed notifications".to_owned(),
-            Refusal::BanEndsInPast => "until: must be in the future".to_owned(),
+            Refusal::BanEndsInPast => "until: the end of a ban must be in the future".to_owned(),
             Refusal::TooManyBlocked { users_max } => format!("a user may block at most {users_max} users"),
             Refusal::TooManyRedactions { redactions_max } => {
                 format!("the room already has {redactions_max} running bulk redactions: wait until one is done")
@@ -582,7 +591,9 @@ impl Refusal {
             Refusal::RoomMentionInThread => "mentions: a reply in a thread cannot mention the whole room".to_owned(),
             Refusal::NoThread { room, seq } => format!("message {seq} of \"{room}\" has no thread"),
             Refusal::NoMessageYet { seq, last } => format!("there is no message {seq} yet: the last one is {last}"),
-            Refusal::UnknownIdentity => "the token is valid, but no user is linked to its identity".to_owned(),
+            Refusal::UnknownIdentity => {
+                "the token is valid, but no user is linked to its identity (issuer and subject)".to_owned()
+            }
             Refusal::IdentityTaken => "another user has this identity".to_owned(),
             Refusal::OtherIdentity => "the token does not belong to the session's user".to_owned(),
             Refusal::NoIdentity { user } => format!("\"{user}\" has no such identity"),

@@ -13,8 +13,8 @@ use crate::engine::view::Change;
 #[cfg(doc)]
 use crate::engine::view::Overlay;
 
-/// Enough for a few hundred rooms and their senders; at most 5 MiB with keys. A full cache is cleared, and the rows
-/// that are still in use return with the next entry.
+/// The maximum number of cached rows. It is enough for a few hundred rooms and their senders, and takes at most 5 MiB
+/// with keys. A full cache is cleared, and the next log entry caches the rows that are still in use again.
 const ROWS_MAX: usize = 4096;
 /// Larger values are not cached, because the rows that apply reads repeatedly are small.
 const VALUE_BYTES_MAX: usize = 1024;
@@ -65,7 +65,8 @@ impl RowCache {
                         *row = None;
                     }
                 }
-                // Range deletions are rare, for example when a room is deleted or the journal is trimmed.
+                // Clear the whole cache. That is acceptable because range deletions are rare: they occur, for example,
+                // when a room is deleted or the journal is trimmed.
                 Change::DeleteRange { .. } => self.rows.clear(),
             }
         }

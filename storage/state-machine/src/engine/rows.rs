@@ -47,8 +47,8 @@ pub(crate) struct SystemRow {
     pub(crate) next_room: RoomId,
     /// The number of idempotency records.
     pub(crate) dedup_records: u64,
-    /// No idempotency record expires before this time; `None` if there are none. It shows without a scan that there is
-    /// nothing to sweep, and lets the sweep skip deleted rows.
+    /// No idempotency record expires before this time; `None` if there are no records. The sweep uses it to avoid a
+    /// scan when nothing has expired, and to start its scan after the deleted rows.
     pub(crate) dedup_oldest_ms: Option<u64>,
 }
 
@@ -197,13 +197,14 @@ pub(crate) struct RoomTailRow {
     pub(crate) feed_rev: Since<4, Revision>,
     /// The running total of messages that count as unread until a member reads them.
     pub(crate) count: Since<4, u64>,
-    /// The last seq before unread counts began. `None` if nothing has been sent since they began.
+    /// The seq of the last message that was sent before cluster version 4 introduced unread counts. `None` if nothing
+    /// has been sent since then.
     pub(crate) uncounted_through: Since<4, Option<Seq>>,
     /// The running `count` of the last message that retention removed.
     pub(crate) removed_count: Since<4, u64>,
-    /// The latest senders of messages that count as unread, newest first. Each has read up to their own message. That
-    /// receipt moves to the member's row when the sender drops out of this list, so a conversation among a few users
-    /// writes no member rows.
+    /// The latest senders of messages that count as unread, newest first. Each sender has read the room up to their own
+    /// message. That read position is written to the member's row only when the sender drops out of this list, so a
+    /// conversation among a few users writes no member rows.
     pub(crate) recent_senders: Since<4, [Option<RecentSender>; RECENT_SENDERS_MAX]>,
 }
 
@@ -392,7 +393,8 @@ pub(crate) enum StoredResult {
     MessageEdited {
         rev: Revision,
     },
-    /// Becomes `LockGranted` or `Refused` when the wait ends.
+    /// The request is waiting for a lock. The result is replaced by `LockGranted` or `Refused` when the request stops
+    /// waiting.
     LockWaiting {
         lock: LockId,
         since: Revision,
@@ -401,7 +403,7 @@ pub(crate) enum StoredResult {
         token: FencingToken,
         expires_ms: u64,
     },
-    /// Stores the owner, because the command does not contain it.
+    /// A lock was renewed. The owner is stored here because the retried command does not contain it.
     LockRenewed {
         owner: String,
         token: FencingToken,
@@ -456,8 +458,8 @@ pub(crate) struct VersionRow {
 /// Totals for everything that expires, except idempotency keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct TimersRow {
-    /// Nothing expires before this time; `None` if the queue is empty. It shows without a scan that there is nothing to
-    /// sweep, and lets the sweep skip deleted rows.
+    /// Nothing in the expiry queue expires before this time; `None` if the queue is empty. The sweep uses it to avoid a
+    /// scan when nothing has expired, and to start its scan after the deleted rows.
     pub(crate) next_ms: Option<u64>,
     /// How many locks there are, held or not.
     pub(crate) locks: u64,
@@ -505,7 +507,7 @@ pub(crate) struct LockRow {
     pub(crate) served: Revision,
     /// The lock's time in the expiry queue: when the holder's ttl ends, or when a free lock is deleted.
     pub(crate) timer_ms: u64,
-    /// The holders of shares. Empty while the lock has an exclusive holder.
+    /// The holders of the lock in shared mode. Empty while the lock has an exclusive holder.
     pub(crate) sharers: Since<4, Sharers>,
     pub(crate) broken: Since<4, Option<Break>>,
 }
@@ -518,8 +520,8 @@ pub(crate) struct HolderRow {
     pub(crate) token: FencingToken,
     /// The revision of the holder's request.
     pub(crate) since: Revision,
-    /// The id of the request, whose client may not have received the grant. It is `NOBODY` after a retry under the same
-    /// idempotency key.
+    /// The id of the request that got the lock, so that the lock can be released if the client disconnects before it
+    /// receives the response. It is `NO_WAITER` after a retry under the same idempotency key.
     pub(crate) waiter: WaiterId,
     /// The ttl with which the lock was acquired.
     pub(crate) ttl_ms: u64,
@@ -537,7 +539,7 @@ pub(crate) struct LockNameRow {
 pub(crate) struct WaiterRow {
     pub(crate) owner: String,
     pub(crate) caller: UserId,
-    /// The id of the request. It is `NOBODY` after a retry under the same idempotency key.
+    /// The id of the waiting request. It is `NO_WAITER` after a retry under the same idempotency key.
     pub(crate) waiter: WaiterId,
     pub(crate) home: WaiterNode,
     pub(crate) ttl_ms: u64,

@@ -341,7 +341,8 @@ impl<V: View> View for Overlay<V> {
         show(&value)
     }
 
-    /// Copies the pairs through `scan`. That is cheap enough, because apply reads few pairs and keeps them anyway.
+    /// Implemented with `scan`, which copies the pairs. That is cheap enough, because apply reads few pairs and keeps
+    /// them anyway.
     fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
         let pairs = self.scan(from, to, reverse, limit)?;
         pairs.iter().try_for_each(|(key, value)| visit(key, value))
@@ -368,7 +369,8 @@ impl<V: View> View for Overlay<V> {
         let (mut from, mut to) = (from.to_vec(), to.to_vec());
         let mut read: usize = 0;
         while !merge.full() && from < to {
-            // Chunks grow while the overlay hides their rows, because beginning a scan costs as much as many rows.
+            // Read larger chunks from the base if the overlay has hidden many of the rows read so far. Starting a scan
+            // costs as much as reading many rows.
             let wanted = (limit - merge.pairs.len()).max(read.saturating_sub(merge.pairs.len()));
             let chunk = self.base.scan(&from, &to, reverse, wanted)?;
             let Some((last, _)) = chunk.last() else { break };

@@ -151,7 +151,8 @@ impl PendingRecord {
     }
 }
 
-/// Finds the acting user of a request that was made without signing in, which the node proposed as root.
+/// Finds the user to name in the audit record of a request that was made without signing in. The node proposes such
+/// requests as root.
 fn unauthenticated_actor<V: View>(
     read: &Reader<'_, V>,
     about: &[AuditDetail],
@@ -187,7 +188,8 @@ pub struct AuditPage {
     pub records: Vec<(Position, u64, Record)>,
     /// The position from which to read the next page.
     pub next: Position,
-    /// The start of the retained audit, if records between the requested position and that start may be missing.
+    /// Set if records after the requested position may already have been deleted. Holds the position at which the
+    /// retained records start.
     pub gap: Option<Position>,
 }
 
@@ -296,12 +298,13 @@ impl Rules for KeepAudit {
     }
 }
 
-/// The acting user of a note.
+/// The user who performed the action that an audit note records.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum NoteActor {
     /// The user as the receiving node resolved them. The session may have ended by the time the note is applied.
     Person(Actor),
-    /// Root, or a caller that the node could not resolve because they had only just signed in on another node.
+    /// Root, or a caller whom the node could not resolve to a user because the caller had only just signed in on
+    /// another node.
     Caller(Caller),
 }
 

@@ -269,8 +269,8 @@ fn skip_to_end<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Resul
     }))
 }
 
-/// Visits the wanted changes of one revision. Returns the position at which `visit` stopped, if it did. Indexes within
-/// the revision are counted as in user feeds.
+/// Visits the wanted changes of one revision. Returns the position at which `visit` stopped, if it did. Positions
+/// inside the revision are numbered in the same way as in a user's feed.
 fn scan_revision<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (whole, seen): (Position, u32),

@@ -84,7 +84,7 @@ pub enum Touched {
         room: RoomId,
         user: UserId,
     },
-    /// The unread mentions changed for all members who have not read this message.
+    /// The counts of unread mentions changed for all members who have not yet read the message `seq`.
     Unread {
         room: RoomId,
         seq: Seq,
@@ -142,7 +142,8 @@ pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outco
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     pub rev: Revision,
-    /// The number of the revision's items before `touched`. It is 0 unless the reader stopped inside the revision.
+    /// The number of this revision's items that the reader has already seen, and that `touched` leaves out. It is 0
+    /// unless the reader stopped inside the revision.
     pub index: u32,
     /// The time of the change, on the replicated clock.
     pub at_ms: u64,
@@ -260,9 +261,9 @@ pub fn before<V: View + ?Sized>(view: &V, space: SpaceId, at_ms: u64) -> Result<
     Ok(Some(low))
 }
 
-/// Returns the revision up to which the journal should be trimmed. This covers changes older than `before_ms`, and all
-/// but the newest `changes_max`. Returns `None` while that is only a small part of the journal, because each trim
-/// deletes a range, which empties caches.
+/// Returns the revision up to which the journal should be trimmed. Trimming removes the changes older than `before_ms`,
+/// and all but the newest `changes_max` changes. Returns `None` if that would remove only a small part of the journal,
+/// because each trim is a range deletion, which empties the row caches.
 pub fn trim_target<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
@@ -280,7 +281,7 @@ pub fn trim_target<V: View + ?Sized>(
     Ok((gone > 0 && gone >= all / TRIM_MIN_DIVISOR).then_some(through))
 }
 
-/// A trim must remove at least `1 / WORTHWHILE` of the journal.
+/// A trim must remove at least `1 / TRIM_MIN_DIVISOR` of the journal.
 const TRIM_MIN_DIVISOR: u64 = 64;
 
 /// Returns the first revision of the journal row that contains `rev`, if there is such a row.

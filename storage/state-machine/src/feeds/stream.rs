@@ -41,7 +41,8 @@ pub enum RoomCursor {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RoomChanges {
     pub items: Vec<RoomChange>,
-    /// Continue here: `RoomCursor::After(next)`. With no items and no more, this is a bookmark.
+    /// The position to pass as `RoomCursor::After(next)` in the next query. If `items` is empty and `more` is false,
+    /// the position is a bookmark: everything before it has been delivered.
     pub next: Position,
     /// Whether more items are available right now.
     pub more: bool,
@@ -273,8 +274,8 @@ pub(crate) fn feed_items<V: View + ?Sized>(
     after: Position,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
-    // A room's feed has at most one event per revision. A position inside a revision counts messages of a batch or
-    // events of other rooms, so that revision's event is included.
+    // If the position is inside a revision, include that revision's event. A room's feed has at most one event per
+    // revision, so such a position has only passed messages of a batch or events of other rooms.
     let rev = match after.index {
         Position::WHOLE => Revision(after.revision.0 + 1),
         _ => after.revision,

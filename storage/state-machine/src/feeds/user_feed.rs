@@ -28,7 +28,7 @@ use crate::ids::{Position, Revision, RoomId, Seq, UserId};
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 4096;
-/// A page ends with the event that reaches this count or `BYTES_MAX`.
+/// The maximum number of events in a page. A page also ends with the event that brings its size to `BYTES_MAX`.
 const EVENTS_MAX: usize = 256;
 const BYTES_MAX: usize = 256 << 10;
 
@@ -104,8 +104,8 @@ pub struct FollowJournal<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JournalSteps {
     pub steps: Vec<JournalStep>,
-    /// The users who leave a room in these steps, or in the later changes that this query has read. Events carry a
-    /// room's current contents, which may be newer than the user's departure.
+    /// The users who leave a room in `steps`, or in later changes that this query has read. The node needs them because
+    /// events carry a room's current contents, which may be newer than the user's departure.
     pub leaving: Vec<(RoomId, UserId)>,
     pub next: Position,
     /// Whether more changes follow `next`.
@@ -128,7 +128,8 @@ impl TypedQuery for FollowJournal<'_> {
         if !who.is_root() {
             return Err(PrivilegedAction::KeepPlace.into());
         }
-        // Batches are never split in events that a node shares among all of its readers.
+        // Do not end the page in the middle of a batch of messages, because the node shares these events among all of
+        // its readers.
         let page = ReadRange {
             after: self.after,
             through: system.revision,
@@ -261,7 +262,7 @@ fn drop_before_join<V: View + ?Sized>(
 struct ReadRange {
     after: Position,
     through: Revision,
-    /// Whether the page may end in the middle of a batch.
+    /// Whether the page may end in the middle of a batch of messages.
     may_split_batch: bool,
 }
 
@@ -349,7 +350,7 @@ fn steps<V: View + ?Sized>(
     }
     let more = is_cut && next.revision < through;
     if !more {
-        // No other change happened up to `through`.
+        // All changes up to `through` have been read, so the next page starts after it.
         next = Position {
             revision: through,
             ..now
@@ -363,7 +364,7 @@ fn steps<V: View + ?Sized>(
     }))
 }
 
-/// Returns how many position indexes a journal item takes.
+/// Returns how many values of a position's `index` a journal item uses. For example, a batch uses one per message.
 pub(crate) fn index_count(touched: &Touched) -> u32 {
     match touched {
         Touched::Messages { first, last, .. } => u32::try_from(last.0 - first.0 + 1).expect("a batch is bounded"),
@@ -532,8 +533,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
         Ok(tail.is_some_and(|tail| tail.members <= RECEIPT_BROADCAST_MEMBERS_MAX))
     }
 
-    /// Builds the audience's events for one journal item, without the first `skip` units. `place(n)` returns the
-    /// position after `n` units.
+    /// Builds the audience's events for one journal item. An item uses one or more values of a position's `index`, and
+    /// the first `skip` of those are left out. `place(n)` returns the position after `n` of them.
     fn build(
         &mut self,
         rev: Revision,
@@ -657,7 +658,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     let body = FeedEventBody::Own(own);
                     self.add(&mut news, FeedEvent { position, to, body });
                 }
-                // These events form one unit: a client that resumes before the last one gets all of them again.
+                // Only the last of these events advances the position. A client that resumes before the last one gets
+                // all of them again.
                 if let Some(last) = news.last_mut() {
                     last.position = place(1);
                 }

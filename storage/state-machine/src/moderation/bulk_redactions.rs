@@ -28,7 +28,7 @@ pub struct PurgeRow {
     sender: UserId,
     by: String,
     at_ms: u64,
-    /// The next seq to check. The range stops before `end`.
+    /// The seq of the next message to check. The redaction stops before the seq `end`.
     next: Seq,
     end: Seq,
     redacted: u64,
@@ -132,7 +132,7 @@ impl PurgeRow {
     }
 }
 
-/// The next step of an unfinished bulk redaction.
+/// The next batch of messages of an unfinished bulk redaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RedactionStep {
     pub room: RoomId,

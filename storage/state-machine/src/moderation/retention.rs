@@ -28,7 +28,7 @@ use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
 
 const HOUR_MS: u64 = 3_600_000;
-/// A hundred years.
+/// The largest age limit that a room may have: a hundred years.
 const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
 /// The maximum number of messages that one command removes.
 const TRIMMED_MAX: u64 = 1000;
@@ -40,7 +40,7 @@ const EVENTS_REMOVED_MAX: usize = 10_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct RetentionIndexRow {}
 
-/// The last revision before the first change in an hour of the replicated clock.
+/// For one hour of the replicated clock, stores the last revision before the first change in that hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct HourRow {
     after: Revision,
@@ -66,7 +66,9 @@ impl RetentionPatch {
 pub fn check(retention: &RetentionPatch) -> Result<(), Rejection> {
     let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
     match (&retention.age_ms, &retention.messages) {
-        (Patch::Keep, Patch::Keep) => bad("retention must set age_ms, messages or both; null removes it".to_owned()),
+        (Patch::Keep, Patch::Keep) => {
+            bad("`retention` must set `age_ms`, `messages` or both; set it to null to remove the limit".to_owned())
+        }
         (Patch::Set(age), _) if !(HOUR_MS..=AGE_MS_MAX).contains(age) => bad(format!(
             "retention: age_ms must be between {HOUR_MS} (an hour) and {AGE_MS_MAX}"
         )),
@@ -215,7 +217,7 @@ impl Rules for TrimRoom {
         if end <= first {
             return Ok(nothing);
         }
-        // This makes progress, because no batch is longer than `TRIMMED_MAX`.
+        // `to` is always after `first`, because no batch of messages is longer than `TRIMMED_MAX`.
         let to = batch_start(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
         let last = remove_messages(context, room, first, to)?;
         tail.first_seq = to;
@@ -226,7 +228,8 @@ impl Rules for TrimRoom {
         if !more {
             context.emit_and_record(room, EventBody::Room)?;
         }
-        // Only the last step sends new unread counts to the members. Seq 0 affects nobody.
+        // Send new unread counts to the members only when the room is fully trimmed. Until then use seq 0, which
+        // affects no member.
         let seq = if more { Seq(0) } else { to };
         context.touch(Touched::Unread { room, seq });
         Ok(Applied::new(Swept { more }))
@@ -262,7 +265,8 @@ fn remove_messages<V: View>(
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }
-    // The index of threads is keyed by the last reply, which may lie outside the removed range.
+    // Delete the removed threads' `LastAnswer` rows one by one. They are keyed by the last reply, which may lie outside
+    // the removed range.
     let place = |seq| at::Thread { room, seq }.encode(context.space);
     let threads = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
     let last_answers: BTreeSet<Seq> = threads

@@ -77,7 +77,9 @@ const HOLDERS_NAMED: usize = 3;
 /// Converts `error` into a failure. If the lock is held, adds its current holders when they can be fetched.
 pub(super) async fn explain_refusal(client: &Client, lock: &str, error: Error) -> Failure {
     if error.code() == Some("lock_lost") {
-        let hint = "the lock acquired with this idempotency key has ended: try again with a new key".to_owned();
+        let hint = "the hold on the lock that was acquired with this idempotency key has ended: try again with a \
+         new key"
+            .to_owned();
         return Failure::from(error).with_hint(hint);
     }
     if error.code() != Some("lock_held") {
@@ -89,7 +91,7 @@ pub(super) async fn explain_refusal(client: &Client, lock: &str, error: Error) -
             let mut holders: Vec<String> = seen.holders.iter().take(HOLDERS_NAMED).map(describe_holder).collect();
             holders.extend(and_more(seen.holder_count, holders.len()));
             let who = if holders.is_empty() {
-                "it has become free since".to_owned()
+                "the lock has since become free".to_owned()
             } else {
                 format!("by {}", holders.join(", "))
             };

@@ -66,8 +66,9 @@ const TOKEN_HELP: &str = "\
 Here --token is the lock token: the number that `lock acquire` printed. To authenticate, set QUORATE_TOKEN.";
 
 impl Lock {
-    /// Extracts the lock's token from the global `--token` flag, for `renew` and `release`. Only a lock's token is a
-    /// number. If one is found, `session` is reset to the session token from the environment.
+    /// Extracts the lock's token from the global `--token` flag, for `renew` and `release`. A numeric value must be a
+    /// lock's token, because session tokens are never numbers. In that case `session` is reset to the session token
+    /// from the environment.
     pub fn take_token(&self, session: &mut Option<String>) -> Option<u64> {
         if !matches!(self, Lock::Renew(_) | Lock::Release(_)) {
             return None;
@@ -88,7 +89,7 @@ impl Lock {
             Lock::Watch(watch) => watch.run(&client, output).await,
             Lock::List(list) => list.run(&client, output).await,
             Lock::Run(_) if keyed => Err(Failure::Usage(
-                "lock run generates its own idempotency keys: omit --idempotency-key".into(),
+                "`quorate lock run` generates its own idempotency keys: omit --idempotency-key".into(),
             )),
             Lock::Run(run) => run.run(&client).await,
             Lock::RunChild(child) => child.run(),

@@ -88,7 +88,8 @@ impl Watch {
     }
 }
 
-/// Returns the values whose change is worth printing. A renewal or a reconnection does not affect them.
+/// Returns the fields of a lock that `watch` compares to decide whether to print it again. A renewal or a reconnection
+/// does not change them.
 fn change_key(lock: &LockStatus) -> [u64; 3] {
     [lock.last_token, lock.holder_count, lock.waiters]
 }

@@ -26,7 +26,8 @@ pub(super) fn replace(path: &Path, text: &str) -> anyhow::Result<bool> {
         }
         // Resolve symlinks, so that the target is replaced and the link is kept.
         let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
-        // HAProxy and patterns such as *.json ignore this temporary name. Mode 644 lets other users read the file.
+        // Use a temporary name that HAProxy and patterns such as *.json ignore. Mode 644 lets other users read the
+        // file.
         let mut new = tempfile::Builder::new()
             .prefix(".quorate-")
             .suffix(".tmp")

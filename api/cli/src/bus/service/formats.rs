@@ -89,7 +89,8 @@ impl Backend {
             .iter()
             .filter(|target| target.instance.health != InstanceHealth::Critical)
         {
-            // Without this option, a single name that does not resolve keeps HAProxy from starting.
+            // For a host name, add an option that tolerates a failed DNS look-up. Otherwise a single name that does not
+            // resolve would keep HAProxy from starting.
             let options = if target.is_host_name {
                 " init-addr libc,none"
             } else {

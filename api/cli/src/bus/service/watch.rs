@@ -80,7 +80,7 @@ impl Watch {
             && (path.extension().is_none_or(|end| end != "json") || self.prometheus == self.haproxy)
         {
             return Err(Failure::Usage(
-                "--prometheus needs a file of its own whose name ends with .json".into(),
+                "--prometheus needs a file whose name ends with .json, and not the same file as --haproxy".into(),
             ));
         }
         let Some(path) = &self.haproxy else { return Ok(None) };

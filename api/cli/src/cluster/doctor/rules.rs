@@ -71,7 +71,10 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
     if voters > 0 && voters.is_multiple_of(2) {
         found.add(
             "even_voters",
-            format!("{voters} voters survive no more failures than {}", voters - 1),
+            format!(
+                "a cluster of {voters} voters tolerates no more node failures than a cluster of {}",
+                voters - 1
+            ),
             "Add or remove a node, so that there are three or five.",
         );
     }
@@ -313,7 +316,7 @@ fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found:
     }
     if metrics.value("quorate_audit_stalled_seconds") > Some(AUDIT_STALL_MAX_S) {
         let advice = "Free up disk space for the audit file, or fix the program that reads it.";
-        found.add("audit", "it cannot write the audit", advice);
+        found.add("audit", "it cannot write the audit log", advice);
     }
 }
 

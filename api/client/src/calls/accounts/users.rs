@@ -17,7 +17,8 @@ use crate::wire::{Attributes, present, schema, string_enum};
 pub enum UserRole {
     #[default]
     User,
-    /// A program, such as a bot. It has a user's rights, and may also use the bus (the change feed, hooks and so on).
+    /// A program, such as a bot. It has a user's rights, and may also use the features for backend services (the change
+    /// feed, hooks and so on).
     Service,
     /// An administrator, with the same rights as root.
     Admin,

@@ -31,7 +31,8 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(4);
 const SECRET_BYTES_MIN: usize = 32;
 
 pub(super) enum Keys {
-    /// A shared secret, both as saved and without what an editor may have added. The issuer may sign with either form.
+    /// A shared secret in two forms: the file's exact bytes, and those bytes without any white space or encoding that
+    /// an editor added. The issuer may sign with either form.
     Secret(Result<Vec<DecodingKey>, Error>),
     Set(Arc<CachedSet>),
 }
@@ -135,7 +136,7 @@ impl CachedSet {
                     *self.set.lock().expect("no holder of this lock panics") = new;
                 }
                 Err(error) => {
-                    // Users who try to sign in see this error, and the URL may contain a password.
+                    // Redact the error, because users who try to sign in see it and its URL may contain a password.
                     let error = secret::redact(&error).into_owned();
                     tracing::warn!(source = ?self.source, error, "failed to get the keys of an issuer");
                     asked.error = error;
@@ -153,11 +154,13 @@ impl CachedSet {
                 .map_err(|_| format!("{url} did not answer within {FETCH_TIMEOUT:?}"))?
                 .map_err(|error| format!("{url}: {error}"))?,
             KeySource::File(path) => read(path).await?,
-            KeySource::Secret(_) => return Err("a secret is not a key set".to_owned()),
+            KeySource::Secret(_) => {
+                return Err("this issuer has a shared secret, so there is no key set to fetch".to_owned());
+            }
         };
         // Omit the parser's message: it would quote the file, which may be a secret that was configured by mistake.
         serde_json::from_slice(&secret::decoded(&bytes))
-            .map_err(|error| format!("this is not a JSON Web Key Set (line {})", error.line()))
+            .map_err(|error| format!("the content is not a JSON Web Key Set (error at line {})", error.line()))
     }
 }
 

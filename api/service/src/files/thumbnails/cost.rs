@@ -86,7 +86,8 @@ pub(super) fn of_webp(webp: &[u8], canvas: Size, has_alpha: bool) -> Option<u64>
         let mut tables = |stream: &[u8], size| {
             streams += 1;
             let groups = (streams <= WEBP_STREAMS_MAX).then(|| lossless::groups(stream, size))??;
-            // The transforms and the map of groups are images of a sixteenth of the size.
+            // Add one byte per pixel for the transforms and the map of prefix code groups. Each is stored as an image
+            // with a sixteenth as many pixels.
             Some(groups * WEBP_GROUP_BYTES + pixels(size))
         };
         bytes += match (name, data) {

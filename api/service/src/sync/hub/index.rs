@@ -18,13 +18,14 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::event::EncodedEvent;
 
-/// The maximum number of changes queued for one listener; a batch counts as one. A listener that is further behind
-/// queries the state.
+/// The maximum number of changes queued for one listener; a batch of messages counts as one change. A listener that is
+/// further behind queries the state.
 const STEPS_MAX: usize = 256;
-/// The maximum bytes queued for one listener. With the most listeners allowed, all stalled at different positions, the
-/// total is a few GiB. Usually listeners share these bytes.
+/// The maximum bytes queued for one listener. In the worst case, with the maximum number of listeners all stalled at
+/// different positions, the total is a few GiB. Usually the queues share the same event buffers.
 const QUEUE_BYTES_MAX: usize = 256 << 10;
-/// A larger change is not queued; listeners read it from the state in pages. The largest single event fits.
+/// The maximum size of a change that is queued for listeners. They read a larger change from the state in pages. The
+/// largest single event fits.
 const STEP_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of users and memberships in the index, at 20 to 100 bytes each. Beyond it, users who are not
 /// listening are evicted.
@@ -40,7 +41,7 @@ pub(crate) struct LiveIndex {
     pub(super) _task: AbortOnDropHandle<()>,
 }
 
-/// The events of one change for one audience.
+/// The events that one change produces for one set of recipients.
 #[derive(Clone)]
 pub struct EventBatch {
     pub events: Arc<Vec<EncodedEvent>>,
@@ -111,7 +112,7 @@ struct LastActivity {
 struct IndexedUser {
     /// The user's rooms, sorted by id.
     rooms: Arc<Vec<RoomId>>,
-    /// The revision at which `rooms` was read. It may be ahead of the index's position at that time.
+    /// The revision at which `rooms` was read. It may be newer than the position that the index had reached then.
     seen: Revision,
     senders: Vec<EventSender>,
 }
@@ -281,8 +282,8 @@ impl Index {
 
     /// Applies the store's changes to the index and sends their events to the listeners.
     pub(super) fn apply(&mut self, found: JournalSteps) {
-        // Events carry current content, which may have been written after a user left. So users who leave later in the
-        // journal must not get that room's events.
+        // Events carry current content, which may have been written after a user left the room. `leaving` lists the
+        // users who leave a room later in the journal, and they must not get that room's events.
         let JournalSteps {
             steps,
             mut leaving,
@@ -323,8 +324,8 @@ impl Index {
                 self.emit(to, &told, &leaving);
             }
             if let Touched::RoomDeleted { room } = touched {
-                // Keep the room in its members' lists: a member who reconnects must also learn of the deletion, and
-                // only this change reports it.
+                // Remove the room's listeners, but keep the room in each member's list of rooms. A member who
+                // reconnects needs that entry to find this change and learn of the deletion.
                 self.listeners.remove(&room);
             }
         }

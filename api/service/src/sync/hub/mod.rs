@@ -39,16 +39,18 @@ const IDLE_AFTER: Duration = Duration::from_secs(600);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// The delay before retrying a query that the node was temporarily unable to answer.
 pub const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// How long a bookmark waits for the index's lock. After that, the reader's position advances with a later bookmark.
+/// How long a reader waits for the index's lock to get the position for a bookmark. After a time-out, its position
+/// advances only with a later bookmark.
 const POSITION_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
-/// A reader that is this many revisions behind catches up before it listens, so that new events are not queued for it
-/// meanwhile.
+/// A reader that is this many revisions behind must catch up before it subscribes to live events. Otherwise those
+/// events would pile up in its queue meanwhile.
 const LISTEN_LAG_MAX: u64 = 1000;
 /// A reader that is more than this many revisions behind may scan its rooms instead of the journal, if that is cheaper.
 const ROOM_SCAN_LAG_MIN: u64 = 4096;
 /// A reader switches to scanning its rooms only if a page of the journal gave it fewer events than this.
 const SPARSE_EVENTS_MAX: usize = 32;
-/// The cost of scanning one room, measured in journal changes.
+/// The estimated cost of scanning one room for changes, expressed as the number of journal entries that cost as much to
+/// read.
 const ROOM_SCAN_COST: u64 = 64;
 /// The number of attempts to read a user's memberships without locking the index, which may advance meanwhile. Later
 /// attempts hold the lock.
@@ -117,10 +119,11 @@ impl From<ReplicaError> for FeedError {
     }
 }
 
-/// The result of one step of catching up.
+/// The result of reading one page of the events that a reader has missed.
 pub struct CatchUp {
     pub page: FeedPage,
-    /// The queue of events after the page. `None` if the reader is too far behind to listen, or does not want to.
+    /// The queue of live events that follow the page. `None` if the reader is too far behind for live events, or does
+    /// not want them.
     pub receiver: Option<EventReceiver>,
 }
 
@@ -205,7 +208,7 @@ async fn lock_index_for<'a>(
         }
         let is_begun = state.is_some();
         drop(state);
-        // This also refuses callers that have no feed, before any work is done for them.
+        // Reading the memberships also refuses callers that have no feed, before the index is built for them.
         learnt = Some(memberships(hub, reader, deadline).await?);
         if !is_begun {
             // After a time-out the index is still built, for later requests.
@@ -260,7 +263,7 @@ pub async fn catch_up(
         let changed = changed.filter(|changed| changed.len() as u64 * ROOM_SCAN_COST < behind);
         (index.rooms(user).unwrap_or_default(), changed, through, ear)
     };
-    // Only small steps are paced; a large step already holds a permit.
+    // Throttle only small reads here. A large read is already limited by the permit that it holds.
     if bytes_max <= LARGE_BYTES && (through > after.revision || after.index != Position::WHOLE) {
         hub.long_work.pace().await;
     }
@@ -330,7 +333,7 @@ pub async fn emitted_position(hub: &Hub) -> Option<Position> {
     Some(state.as_ref()?.index.position)
 }
 
-/// The index's progress after a step.
+/// The index's progress after applying one page of the journal.
 enum Progress {
     Behind,
     CaughtUp,
@@ -415,7 +418,8 @@ async fn follow(hub: Arc<Hub>) {
     let mut hints = hub.replica.watch(Topic::Journal);
     let mut shutting_down = hub.replica.shutting_down();
     loop {
-        // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
+        // Clear the change notification before reading the journal. The read finds all earlier changes, and later ones
+        // wake this task again.
         hints.mark_unchanged();
         let stands = {
             let mut state = hub.live.lock().await;

@@ -30,7 +30,8 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     let (max, wait_ms) = (changes::parse_count("max", max.map(u64::from))?, wait_ms.unwrap_or(0));
     check_range("wait_ms", wait_ms, (0, WAIT_MS_MAX))?;
     let mut intent = call.read_intent(&call.params()?)?;
-    // The first peek does not wait for a position, because a linearizable read is as fresh as any write.
+    // The first check for deliveries ignores the minimum position, because a linearizable read already sees every
+    // acknowledged write.
     intent.options.min_position = None;
     let caller = call.write_intent()?.caller();
     let group = call.name("group")?;
@@ -74,8 +75,8 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     }
 }
 
-/// Returns the id of the taker. The same caller and idempotency key give the same id on every node. Without a key, the
-/// id is random.
+/// Returns the id under which this request takes deliveries. The same caller and idempotency key give the same id on
+/// every node. Without a key, the id is random.
 fn taker(caller: &Caller, key: Option<String>) -> u128 {
     key.map_or_else(rand::random, |key| {
         let hash = token::hex_digest(&[&scope_of(caller), &key]);
@@ -87,7 +88,8 @@ fn taker(caller: &Caller, key: Option<String>) -> u128 {
 /// and count as failed attempts, although no member saw them.
 async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Result<Response, Problem> {
     let answer = build_response(call, &taken, at).await;
-    // A retry with the same key gets the same deliveries, so a late command must not return them to the queue.
+    // Keep the deliveries taken, because a retry with the same idempotency key gets them again. A command that returns
+    // them to the queue could be applied after that retry.
     if answer.is_err() && call.parts.headers.contains_key(IDEMPOTENCY_KEY) {
         return answer.map(|(response, _)| response);
     }

@@ -67,7 +67,7 @@ fn client(
     let algorithms = provider().signature_verification_algorithms.all;
     if let Err(error) = verify_server_cert_signed_by_trust_anchor(&first, &roots, others, UnixTime::now(), algorithms) {
         findings.warn(format!(
-            "tls-cert: clients that trust only --ca-file will refuse it: {}",
+            "tls-cert: clients that trust only --ca-file will refuse this certificate: {}",
             describe_error(&error)
         ));
     }
@@ -86,7 +86,8 @@ fn peer(id: u64, files: &PeerFiles, findings: &mut Findings) -> Option<()> {
     )
 }
 
-/// Records any error, flaw or imminent expiry of loaded certificate files. Returns the value if others would accept it.
+/// Checks the result of loading certificate files, and records a load error, a flaw or an imminent expiry in
+/// `findings`. Returns the loaded value, unless loading failed or clients and peers would refuse the certificate.
 fn check_loaded<T>(setting: &str, file: &Path, made: Result<Loaded<T>, String>, findings: &mut Findings) -> Option<T> {
     let setting = format!("{setting}: {}", file.display());
     let made = findings.record_error(&setting, made)?;
@@ -98,7 +99,7 @@ fn check_loaded<T>(setting: &str, file: &Path, made: Result<Loaded<T>, String>, 
     if left_s < EXPIRY_WARNING_S {
         let days = left_s.max(0) / (24 * 3600) + 1;
         findings.warn(format!(
-            "{setting}: a certificate in it expires in less than {days} day(s); {RENEW}"
+            "{setting}: a certificate in this file expires in less than {days} day(s); {RENEW}"
         ));
     }
     Some(made.value)

@@ -67,8 +67,8 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
     let owner = dir.metadata()?.uid();
     if geteuid().is_root() && owner != 0 {
         findings.warn(format!(
-            "data-dir: it belongs to user {owner}, but the check runs as root, which may access everything: run the \
-             check as that user to test permissions"
+            "data-dir: the directory belongs to user {owner}, but the check runs as root, which may access \
+             everything: run the check as that user to test permissions"
         ));
     }
     let copy = scratch()?;
@@ -78,7 +78,12 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
 
 fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Result<()> {
     let dir = &config.data_dir;
-    let refusal = NodeDir::refusal_in(dir).map_err(|error| anyhow::anyhow!("failed to read its file REFUSED: {error}"));
+    let refusal = NodeDir::refusal_in(dir).map_err(|error| {
+        anyhow::anyhow!(
+            "failed to read the file named `REFUSED` in the data directory (it records that the cluster has \
+     excluded this node): {error}"
+        )
+    });
     if let Some(refusal) = refusal? {
         bail!(refusal);
     }
@@ -108,7 +113,10 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
         return Ok(());
     }
     if dir.join("log/CURRENT").exists() {
-        findings.warn("data-dir: the log was not tested: it has format 1, which cannot be read without changing it");
+        findings.warn(
+            "data-dir: the Raft log was not tested: it is in the old format 1, which cannot be read without \
+         changing it",
+        );
         return Ok(());
     }
     let log = inspect_log(&dir.join("log"), 0, &mut |_| ())?;
@@ -119,7 +127,8 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
             dir.join("log").display()
         );
     }
-    // The state may be ahead of the log only if it is exactly a snapshot that was just installed.
+    // The state may be ahead of the log only if it is exactly a snapshot that was just installed. The POINTER file
+    // records the last entry of that snapshot.
     let pointer = fs::read_to_string(dir.join("state/POINTER")).unwrap_or_default();
     let installed = applied
         .last
@@ -129,7 +138,8 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
 
 /// Checks that this user may read and write `path` and its contents, down to `depth` levels.
 fn writable(path: &Path, depth: u32) -> anyhow::Result<()> {
-    // RocksDB never modifies an `.sst` file, and the node does not use lost+found.
+    // Do not require write access to `.sst` files, which RocksDB never modifies, or to lost+found, which the node does
+    // not use.
     let mode = match path.extension() {
         _ if path.ends_with("lost+found") => return Ok(()),
         _ if path.is_dir() => AccessFlags::W_OK | AccessFlags::X_OK,
@@ -213,7 +223,7 @@ fn scratch() -> anyhow::Result<tempfile::TempDir> {
     let private = tempfile::Builder::new()
         .permissions(fs::Permissions::from_mode(0o700))
         .tempdir();
-    private.context("it was not tested: the check needs a temporary folder; name a writable one in TMPDIR")
+    private.context("this setting was not tested: the check needs a temporary folder; name a writable one in TMPDIR")
 }
 
 /// Rewrites an error about the temporary copy so that it names the original path.

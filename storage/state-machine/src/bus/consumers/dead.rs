@@ -34,7 +34,8 @@ pub(super) fn add_dead_letters<V: View>(
 ) -> Result<(), Fatal> {
     for failed in failed {
         let key = key(queue, failed.item.position);
-        // A group that was rewound can fail on the same change again.
+        // Count the dead letter only if it is new. A consumer group that was moved back in the feed can fail on the
+        // same change again.
         window.counters.dead += u64::from(context.read().row(key)?.is_none());
         context.put_invisible(key, &DeadRow { failed });
     }
@@ -61,7 +62,8 @@ fn remove<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut W
 }
 
 /// Makes dead letters pending again and resets their attempts. For a hook, it can also repeat recent successful
-/// deliveries. Naming a change that is still pending ends the queue's retry delays. This takes no revision.
+/// deliveries. If one of the listed changes is still pending, the queue's retry delays end at once. The command creates
+/// no new revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Requeue {
     pub queue: Queue,
@@ -113,7 +115,8 @@ impl Rules for Requeue {
                 let delivered = window.delivered.iter().find(is_it);
                 delivered.ok_or(QueueRefusal::NoLetter { position })?.item
             };
-            // The filter has changed since the delivery. The hook's creator may no longer have access to that room.
+            // Drop the change if the queue's filter was changed and no longer matches it. The hook's creator may no
+            // longer have access to that room.
             if !row.filter.matches(&item) {
                 window.counters.dropped += 1;
                 continue;

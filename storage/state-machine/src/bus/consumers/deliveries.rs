@@ -1,6 +1,7 @@
 //! Commands that lease a queue's changes to consumers, and that acknowledge or fail them.
 //!
-//! These commands take no revision. Otherwise each delivery would be a change, which would have to be delivered.
+//! These commands create no new revision. Otherwise each delivery would itself be a change, which would have to be
+//! delivered.
 
 use std::collections::BTreeSet;
 
@@ -20,20 +21,21 @@ use crate::feeds::changes::{self, ScanProgress, Start};
 use crate::fields;
 use crate::ids::{Position, Revision};
 
-/// The maximum number of deliveries in one take.
+/// The maximum number of deliveries that one `TakeDeliveries` command leases.
 pub const DELIVERIES_MAX: u32 = 1000;
 /// The maximum length of each list in a `SettleDeliveries`.
 const SETTLED_MAX: usize = super::PENDING_MAX;
-/// The maximum number of revisions that a take scans. A take runs in apply, so it delays the writes behind it.
+/// The maximum number of revisions that one `TakeDeliveries` command scans. The scan runs in apply, so it delays the
+/// writes behind it.
 pub(crate) const TAKE_SCAN_MAX: usize = 1024;
-/// A peek that finds nothing in this many revisions requests a take. The take advances the cursor, so the next peek
-/// starts after them.
+/// If a `Peek` query finds no wanted change in this many revisions, it asks for a `TakeDeliveries` command anyway. That
+/// command advances the queue's cursor, so the next query starts after those revisions.
 const PEEK_SCAN_MAX: usize = 128;
-/// A peek also requests a take if it skipped this many revisions without reading them. This is less than the interval
-/// between two wake-ups of a waiting queue, so every wake-up advances the cursor.
+/// A `Peek` query also asks for a `TakeDeliveries` command if it skipped this many revisions without reading them. This
+/// is less than the interval between two wake-ups of a waiting queue, so every wake-up advances the queue's cursor.
 const SKIPPED_REVISIONS_MAX: u64 = changes::WAKE_INTERVAL_REVISIONS / 2;
-/// A peek also requests a take if the unwanted changes after the cursor are this old. Otherwise the journal would be
-/// trimmed past the cursor, and the queue would report lost changes.
+/// A `Peek` query also asks for a `TakeDeliveries` command if the unwanted changes after the queue's cursor are this
+/// old. Otherwise the journal would be trimmed past the cursor, and the queue would report lost changes.
 const SKIPPED_AGE_MS_MAX: u64 = 60_000;
 
 /// Leases the next changes of a queue.
@@ -41,14 +43,14 @@ const SKIPPED_AGE_MS_MAX: u64 = 60_000;
 pub struct TakeDeliveries {
     pub queue: Queue,
     pub max: u32,
-    /// Identifies the take. It is random, or derived from an idempotency key. Repeating a take with the same value
-    /// returns its outstanding deliveries and no new ones.
+    /// The id of this request for deliveries. It is random, or derived from an idempotency key. Repeating the command
+    /// with the same id returns its outstanding deliveries and no new ones.
     pub taker: u128,
-    /// The sender of a hook's deliveries. Required for a hook, and `None` for a group.
+    /// The task on the leader that sends a hook's deliveries. Required for a hook, and `None` for a consumer group.
     pub runner: Option<Runner>,
 }
 
-/// The result of a take. It can be empty even if [`Peek`] requested the take.
+/// The deliveries that `TakeDeliveries` has leased. There may be none, even if [`Peek`] asked for the command.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Taken {
     /// The deliveries, in feed order.
@@ -60,7 +62,7 @@ impl Rules for TakeDeliveries {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: true,
-        // A take overwrites the existing window row.
+        // The command needs no extra disk space, because it overwrites the queue's existing window row.
         frees_space: true,
     };
 
@@ -228,7 +230,7 @@ impl Rules for SettleDeliveries {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peek {
     pub queue: Queue,
-    /// The `taker` that the take would use.
+    /// The `taker` id that the `TakeDeliveries` command would use.
     pub taker: u128,
     pub runner: Option<Runner>,
     /// The node's estimate of the replicated clock. The stored clock does not advance while nothing is written.

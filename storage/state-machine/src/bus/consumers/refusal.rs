@@ -29,7 +29,8 @@ pub enum QueueRefusal {
     WindowFull {
         pending_max: u64,
     },
-    /// Only the leader takes and settles the deliveries of hooks.
+    /// The caller is not the current leader's delivery task. Only that task may lease and acknowledge the deliveries of
+    /// hooks.
     NotTheRunner,
     NoIncoming,
     TooManyIncoming {
@@ -71,7 +72,10 @@ impl QueueRefusal {
                 format!("a room owner can have at most {hooks_max} hooks: delete one first")
             }
             Self::ChangesGone { position } => {
-                format!("the changes after position {position} are no longer stored: begin at \"start\"")
+                format!(
+                    "the changes after position {position} are no longer stored: use the position \"start\" to begin \
+                 at the oldest stored change"
+                )
             }
             Self::NoLetter { position } => format!("no failed or recently delivered change has position {position}"),
             Self::WindowFull { pending_max } => {

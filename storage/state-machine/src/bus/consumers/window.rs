@@ -1,7 +1,8 @@
-//! The changes that a queue has read from the feed and that are not acknowledged yet.
+//! A queue's window: the changes that the queue has read from the feed and that are not acknowledged yet.
 //!
-//! Each room has its own lane. A consumer leases consecutive changes from the front of a lane, and the lane delivers
-//! nothing more until all of them are settled. This keeps the order within a room, while rooms can overtake each other.
+//! Each room has its own list of changes, called a lane. A consumer leases consecutive changes from the front of a
+//! lane, and the lane delivers nothing more until all of them are settled. This keeps the order within a room, while
+//! rooms can overtake each other.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -75,7 +76,8 @@ pub struct Lost {
     pub to: Position,
 }
 
-/// The task on the leader that sends a hook's deliveries. A take by a new runner ends the leases of the previous one.
+/// The task on the leader that sends a hook's deliveries. When a new runner takes deliveries, the leases of the
+/// previous runner end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Runner {
     /// The leader's Raft term. A runner from an earlier term is refused.
@@ -157,7 +159,7 @@ pub struct WindowRow {
     last_number: u64,
     pub(super) runner: Option<Runner>,
     pub(super) counters: Counters,
-    /// The most recent range of lost changes, and the taker to which it was reported.
+    /// The most recent range of lost changes, and the id (`taker`) of the request to which the loss was reported.
     pub(super) lost: Option<(Lost, u128)>,
     /// The most recent successful deliveries. Always empty for a group.
     pub(super) delivered: VecDeque<Pending>,
@@ -197,8 +199,8 @@ impl WindowRow {
         self.lanes.values().map(due).filter(|due| *due < u64::MAX).min()
     }
 
-    /// Adds a change unless it is already pending. Returns whether it was added and can be delivered now, judging by
-    /// the front of its lane.
+    /// Adds a change unless it is already pending. Returns whether it was added and can be delivered now. It cannot if
+    /// its room's lane is leased, waits for a retry, or begins with a change that has failed.
     pub(super) fn insert(&mut self, item: Item, now_ms: u64) -> bool {
         let lane = self.lanes.entry(item.room()).or_default();
         let by_position = |it: &Pending| sort_key(it.item.position);
@@ -235,8 +237,8 @@ impl WindowRow {
         }
     }
 
-    /// Extends the leases of a taker that repeats its take because it never got the response. Returns false if the
-    /// taker has no leases.
+    /// Extends the leases of the request `taker`, which the consumer has repeated because it never got the response.
+    /// Returns false if that request has no leases.
     pub(super) fn extend_leases(&mut self, taker: u128, until_ms: u64) -> bool {
         let mut has_any = false;
         for lease in self.lanes.values_mut().filter_map(|lane| lane.lease.as_mut()) {
@@ -247,7 +249,7 @@ impl WindowRow {
         has_any
     }
 
-    /// Returns a taker's outstanding deliveries, in feed order.
+    /// Returns the outstanding deliveries that the request `taker` has leased, in feed order.
     pub(super) fn leased(&self, queue: Revision, taker: u128) -> Vec<Delivery> {
         let lanes = self.lanes.values();
         let leased = lanes.filter(|lane| lane.lease.is_some_and(|lease| lease.taker == taker));
@@ -325,7 +327,7 @@ impl WindowRow {
         self.prune_lanes();
     }
 
-    /// Sets the runner and ends all leases, without counting failures.
+    /// Sets the task that sends the hook's deliveries, and ends all leases without counting failures.
     pub(crate) fn change_runner(&mut self, runner: Option<Runner>) {
         self.runner = runner;
         for lane in self.lanes.values_mut() {

@@ -1,4 +1,5 @@
-//! Breaking a lock, which takes it from all its holders. The lock stores the reason, to report it to them.
+//! Breaking a lock: forcibly taking it from all its holders. The lock stores the reason, so that the former holders can
+//! be told.
 
 use bincode::{Decode, Encode};
 
@@ -23,7 +24,7 @@ pub struct BreakLock {
     pub reason: String,
 }
 
-/// The details of the most recent break of a lock.
+/// The details of the last time that a lock was broken (forcibly taken from its holders).
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LockBroken {
     pub by: String,
@@ -32,11 +33,11 @@ pub struct LockBroken {
     pub at_ms: u64,
 }
 
-/// The most recent break of a lock, as stored in the lock's row.
+/// The last time that a lock was broken (forcibly taken from its holders), as stored in the lock's row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Break {
     pub(super) info: LockBroken,
-    /// The smallest and largest token of the holders that the break removed.
+    /// The smallest and largest token of the holders from which the lock was taken.
     tokens: (FencingToken, FencingToken),
 }
 
@@ -87,7 +88,8 @@ impl Rules for BreakLock {
     }
 }
 
-/// Refuses a token that the most recent break invalidated. The refusal includes the reason for the break.
+/// Refuses a token whose holder lost the lock when it was last broken. The refusal includes the reason that was given
+/// for breaking it.
 pub(super) fn check_not_broken(row: &LockRow, token: FencingToken) -> Result<(), Stop> {
     match &row.broken.0 {
         Some(Break { info: shown, tokens }) if (tokens.0..=tokens.1).contains(&token) => Err(Refusal::LockBroken {

@@ -172,7 +172,8 @@ pub(super) fn next_token<V: View>(context: &mut Context<'_, V>, id: LockId, row:
 
 fn token<V: View>(context: &Context<'_, V>) -> FencingToken {
     let rev = match is_planted(Bug::TokenResetOnRestart) {
-        // This value grows with the time, and within a millisecond with the revision.
+        // The planted bug derives the token from the wall clock. The value grows with the time, and within one
+        // millisecond it grows with the revision.
         true => Revision((context.wall_ms << 20) + (context.rev.0 & 0xf_ffff)),
         false => context.rev,
     };
@@ -203,7 +204,8 @@ pub(super) fn save<V: View>(context: &mut Context<'_, V>, id: LockId, mut row: L
     let before: Option<LockRow> = context.read().row(at::Lock { lock: id })?;
     let timer_ms = match &row.holder {
         Some(holder) => holder.expires_ms,
-        // This also covers shared locks. Their holders expire much earlier, and each expiry moves this timer.
+        // Without an exclusive holder, the timer deletes the lock. That is safe for a shared lock too, because its
+        // holders expire much earlier, and each expiry postpones this timer.
         None => context.now_ms().saturating_add(FREE_LOCK_TTL_MS),
     };
     if before.as_ref().is_none_or(|before| before.timer_ms != timer_ms) {

@@ -120,7 +120,8 @@ impl TypedQuery for ListLocks {
     }
 }
 
-/// Reads the status of a wait for a lock. The node runs this query itself, as root.
+/// Reads whether a waiting request has got the lock, is still waiting, or has ended. The node runs this query itself,
+/// as root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetWait {
     pub lock: LockId,

@@ -25,7 +25,7 @@ use crate::names;
 pub struct AbandonLock {
     pub lock: String,
     pub waiter: WaiterId,
-    /// The revision at which the wait began, if the node knows it. It saves a search through the waiters.
+    /// The revision at which the request began to wait, if the node knows it. It saves a search through the waiters.
     pub since: Option<Revision>,
 }
 
@@ -136,7 +136,8 @@ pub(super) fn retry_granted<V: View>(
     Ok(())
 }
 
-/// Returns the waiter id that may abandon the request after a retry: `NO_WAITER` if the two attempts differ.
+/// Returns the waiter id to store after a retry. If the two attempts have different ids, returns `NO_WAITER`, so that
+/// neither connection can cancel the request by closing.
 fn waiter_after_retry(before: WaiterId, now: WaiterId) -> WaiterId {
     if before == now { now } else { NO_WAITER }
 }
@@ -210,7 +211,8 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         if except == Some(run) {
             continue;
         }
-        // Never stop in the middle of a shared lock's queue, or the remaining waiters would be granted the lock below.
+        // Stop at the limit, but not in the middle of the waiters of a lock that has no exclusive holder. Otherwise the
+        // loop below would grant that lock to waiters that should have been dropped.
         if dropped >= TICK_SWEPT_MAX && !locks.contains(&lock) {
             more = true;
             break;
@@ -224,7 +226,7 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         }
         save(context, lock, row)?;
     }
-    // Grant shares only after the removals, so that no waiter that is to be dropped gets the lock.
+    // Grant shared locks only after all removals, so that no waiter that is to be dropped gets the lock.
     for lock in locks {
         let mut row = must_lock(context, lock)?;
         grant_to_waiters(context, lock, &mut row)?;

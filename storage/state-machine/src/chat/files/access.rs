@@ -40,7 +40,8 @@ impl TypedQuery for GetFile {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ReadableFile, Stop> {
         let file = self.file;
         let row = read.row(at::File { file })?.ok_or(Refusal::NoFile { file })?;
-        // Check with a copy of the caller, so that this read is not audited. The link was audited when it was created.
+        // If root reads on behalf of a link's creator, check access with a separate caller value, so that this read is
+        // not audited. The link was audited when it was created.
         let other = match self.on_behalf_of.filter(|_| who.is_root()) {
             None => None,
             Some(UserId::ROOT) => Some(who.clone()),
@@ -101,7 +102,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
     {
         let room = at::FileRoom::decode(&key)?.room;
-        // A deleted room stays listed until it is swept.
+        // Skip a deleted room. It stays in the file's list of rooms until the file sweep removes it.
         let Some(room) = read.row(at::Room { room })? else {
             continue;
         };

@@ -1,4 +1,5 @@
-//! Tracks how far notifications have been handled. A node advances the mark before it sends, so nothing is sent twice.
+//! Tracks how far push notifications have been handled. Before a node sends notifications, it claims them by advancing
+//! a stored cursor past them, so nothing is sent twice.
 
 use bincode::{Decode, Encode};
 
@@ -12,8 +13,8 @@ use crate::engine::version::NOTIFICATIONS;
 use crate::engine::view::View;
 use crate::ids::{Revision, Seq, SpaceId, UserId};
 
-/// A point in the order of all notifications. It is finer than a revision, because one revision may notify every member
-/// of a room of every message in a batch.
+/// A position in the sequence of all push notifications. It is finer than a revision, because one revision can hold a
+/// batch of messages, and each message can notify every member of the room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct PushCursor {
     pub rev: Revision,
@@ -22,7 +23,7 @@ pub struct PushCursor {
 }
 
 impl PushCursor {
-    /// Returns the mark after all notifications of a revision.
+    /// Returns the cursor after all notifications of a revision.
     pub fn after(rev: Revision) -> Self {
         Self::after_message(rev, Seq(u64::MAX))
     }
@@ -33,13 +34,13 @@ impl PushCursor {
     }
 }
 
-/// The progress of notifications. The row exists while any user has a device.
+/// How far push notifications have been handled. The row exists while any user has a device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct NotifierRow {
     /// How many users have devices.
     users: u64,
     pub(super) claimed: PushCursor,
-    /// The nonce of the last claim.
+    /// The nonce of the last `ClaimDue` command that advanced `claimed`. It identifies a retry of that command.
     nonce: u64,
 }
 
@@ -63,13 +64,15 @@ pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) 
     Ok(())
 }
 
-/// Advances the mark to `to`, if it is still at `from`. The caller may then send the notifications in between. Root
-/// only: the leader proposes it. It takes no revision, so it adds nothing to the journal that the leader follows.
+/// Advances the stored notification cursor to `to`, if it is still at `from`. The caller may then send the
+/// notifications in between. Root only: the leader proposes it. It creates no new revision, so it adds nothing to the
+/// journal that the leader follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ClaimDue {
     pub from: PushCursor,
     pub to: PushCursor,
-    /// A random number. If a node retries a claim whose outcome it did not receive, the nonce identifies the retry.
+    /// A random number. If a node did not receive the outcome and proposes this command again, the nonce identifies the
+    /// retry.
     pub nonce: u64,
 }
 

@@ -49,7 +49,8 @@ pub struct WebPushKeys {
 pub struct Device {
     pub device: String,
     pub target: Target,
-    /// The session that last registered the device. `None` if the caller had no session.
+    /// The session that last registered the device, identified by the revision that created the session. `None` if the
+    /// caller had no session.
     pub session: Option<Revision>,
     pub created_at_ms: u64,
     /// The revision that created the device. Earlier messages do not notify it.

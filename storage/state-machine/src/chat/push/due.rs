@@ -45,21 +45,22 @@ pub struct Due {
     pub mark: PushCursor,
 }
 
-/// Finds the notifications that are due after the last claim. Root only: the leader asks.
+/// Finds the notifications that are due and that no node has yet reserved with `ClaimDue`. Root only: the leader runs
+/// this query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FindDue {
-    /// The mark up to which the caller has already searched and found nothing. It may be ahead of the last claim.
+    /// The cursor up to which the caller has already searched and found nothing. It may be ahead of the stored cursor.
     pub after: PushCursor,
     pub through: Revision,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DueRange {
-    /// Where the next claim must begin.
+    /// The stored cursor, at which the next `ClaimDue` command must begin.
     pub claimed: PushCursor,
-    /// The due notifications, ordered by mark.
+    /// The due notifications, in cursor order.
     pub due: Vec<Due>,
-    /// The end of the searched range. `due` is complete up to this mark.
+    /// The end of the searched range. `due` is complete up to this cursor.
     pub end: PushCursor,
 }
 
@@ -81,7 +82,7 @@ impl TypedQuery for FindDue {
             return Ok(None);
         };
         let after = self.after.max(row.claimed).max(PushCursor::after(start));
-        // Start one revision earlier, because the mark may be in the middle of its revision.
+        // Start one revision earlier, because the cursor `after` may be in the middle of its revision.
         let from = Revision(after.rev.0.saturating_sub(1)).max(start);
         let from = Position::after(system.epoch, read.space, from);
         let changes = journal::after(read.view, read.space, from, CHANGES_MAX)?.unwrap_or_default();
@@ -131,7 +132,8 @@ pub struct Notification {
     pub targets: Vec<Target>,
 }
 
-/// Builds the notices for those of the given notifications that are still due. Root only: the sending node asks.
+/// Builds the content and the targets of those given notifications that are still due. Root only: the sending node runs
+/// this query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetNotices<'a> {
     pub due: &'a [Due],
@@ -163,8 +165,8 @@ impl TypedQuery for GetNotices<'_> {
     }
 }
 
-/// Marks an imported reply in a thread. Other imports are recognized because they do not count as unread, but no reply
-/// in a thread counts as unread.
+/// Marks an imported reply in a thread, so that it triggers no notification. Other imported messages need no marker,
+/// because they are recognized by not counting as unread. That does not work for replies, which never count as unread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ImportedReplyRow {}
 
@@ -186,8 +188,8 @@ struct Batch {
     last: Seq,
 }
 
-/// Returns the messages of a change, each as its batch and the mark after it. A change sends to at most one room, so
-/// the marks increase.
+/// Returns one item for each message of a change: the message's batch, and the cursor after the message. A change sends
+/// to at most one room, so the cursors increase.
 fn messages_of(change: &journal::Change) -> impl Iterator<Item = (Batch, PushCursor)> {
     let rev = change.rev;
     let batches = change.touched.iter().filter_map(|touched| match *touched {
@@ -338,7 +340,7 @@ impl LiveMessage {
     }
 }
 
-/// Builds the notice for one user and one message. `None` if the user should not be notified.
+/// Builds the notification for one user and one message. `None` if the user should not be notified.
 fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<Option<Notification>, Fatal> {
     let PushCursor { rev, user, .. } = due.mark;
     let mut targets: Vec<Target> = Vec::new();
@@ -361,8 +363,8 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         NotifyLevel::Mentions => reason != Reason::Message,
         NotifyLevel::Nothing => false,
     };
-    // Skip messages older than the settings, so that new settings do not release notifications that the old ones
-    // suppressed.
+    // Also skip a message that was sent before the user last changed the push settings. Otherwise new settings could
+    // trigger notifications that the old ones suppressed.
     if !is_wanted || settings.rev > rev || blocks::is_blocked(read, said.row.sender, user)? {
         return Ok(None);
     }

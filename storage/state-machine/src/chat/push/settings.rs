@@ -53,7 +53,7 @@ impl QuietHours {
             return refused("times must be between 00:00 and 23:59");
         }
         if self.from_minute == self.to_minute {
-            return refused("from and to must differ; to be quiet all day, use the level \"nothing\"");
+            return refused("`from` and `to` must differ; to be quiet all day, use the level \"nothing\"");
         }
         if !(1..=TIME_ZONE_BYTES_MAX).contains(&self.time_zone.len()) {
             return refused("time_zone must be a name such as Europe/Berlin");

@@ -79,7 +79,7 @@ pub struct RoomTextChanges {
     pub sent: Option<Range<Seq>>,
     /// Earlier messages that were edited or redacted.
     pub rewritten: BTreeSet<Seq>,
-    /// Whether [`first_kept`] may have increased.
+    /// Whether the room's oldest messages may have been removed, so that [`first_kept`] may have increased.
     pub may_be_cut: bool,
 }
 
@@ -129,7 +129,8 @@ impl TextChanges {
                 }
                 self.count += 1;
             }
-            // Each retention step writes `Unread` to the journal.
+            // In both cases messages may have been removed. Retention writes `Unread` to the journal whenever it trims
+            // a room.
             Touched::Unread { room, .. } | Touched::RoomDeleted { room } => {
                 self.rooms.entry(room).or_default().may_be_cut = true;
                 self.count += 1;

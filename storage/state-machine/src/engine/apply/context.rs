@@ -35,7 +35,7 @@ pub(crate) struct Context<'a, V: View> {
     /// The envelope's request id, for the audit.
     pub(crate) request_id: String,
     conditions: Conditions,
-    /// Whether the command has changed anything in `rev`.
+    /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
     /// Whether the command has changed anything in one of its earlier revisions.
     changed_before: bool,
@@ -173,8 +173,8 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Stores the replicated clock even if nothing else changes. A command that starts a ttl without taking a revision
-    /// needs this. Otherwise a new leader, which continues from the stored clock, would set the time back.
+    /// Stores the replicated clock even if nothing else changes. Call it when a command starts a ttl but creates no
+    /// revision. Otherwise a new leader, which continues from the stored clock, would set the time back.
     pub(crate) fn persist_clock(&mut self) {
         self.persists_clock = true;
     }
@@ -267,7 +267,7 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Records a change in the journal, for changes that have no room event.
     pub(crate) fn touch(&mut self, what: Touched) {
-        // A sweep may touch the same lock several times in a row.
+        // Skip consecutive duplicates. They occur when the expiry sweep changes the same lock several times in a row.
         if self.emitted.touched.last() != Some(&(self.rev, what)) {
             self.emitted.touched.push((self.rev, what));
         }

@@ -86,8 +86,8 @@ pub(super) fn replay<V: View>(
     }
 }
 
-/// Replaces the provisional result `open` in a record with the final result. Does nothing if the record is gone or
-/// holds a different result.
+/// Replaces the provisional result `open` in an idempotency record with the final result. Does nothing if the record is
+/// gone or holds a different result.
 pub(crate) fn finalize_result<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
@@ -154,7 +154,8 @@ pub(super) fn store<V: View>(
     } = ticket;
     let record = at::Dedup { caller, key: &key }.encode(space);
     if let Some(expires_ms) = replaces_ms {
-        // This command's sweep may already have deleted the old record and lowered the count.
+        // Delete the old record's entry in the expiry queue only if it still exists. This command may already have
+        // swept it and lowered the count of records.
         let place = at::DedupExpiry {
             expires_ms,
             caller,

@@ -25,7 +25,7 @@ pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expir
     schedule_sweep(context, at_ms)
 }
 
-/// Moves an item to a new time in the expiry queue. This is for heartbeats, so it takes no revision.
+/// Moves an item to a new time in the expiry queue. Heartbeats use this, so it creates no new revision.
 pub(crate) fn reschedule<V: View>(
     context: &mut Context<'_, V>,
     from_ms: u64,
@@ -55,8 +55,8 @@ pub(crate) fn unset<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Exp
     context.delete(at::Expiry { at_ms, what });
 }
 
-/// Sweeps a bounded number of expired items. The leader proposes it as root. Items count as expired even before they
-/// are swept.
+/// The command that removes a bounded number of expired items from the expiry queue. The leader proposes it as root.
+/// Items count as expired even before they are removed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Tick;
 
@@ -101,8 +101,8 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
             Expiring::Record(rev) => records::expire(context, rev)?,
             Expiring::Instance(rev) => services::expire(context, rev)?,
             Expiring::Candidate(election, since) => {
-                // `If-Lock` accepts the tokens of both locks and elections, so a new leader's token must differ from
-                // every lock's token.
+                // Give the change of leader its own revision. Tokens are derived from revisions, and `If-Lock` accepts
+                // the tokens of both locks and elections, so a new leader's token must differ from every lock's token.
                 context.next_revision();
                 elections::expire(context, at::Candidate { election, since })?;
                 context.next_revision();

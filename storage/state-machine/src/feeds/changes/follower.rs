@@ -8,8 +8,9 @@ use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::event::Topic;
 
-/// A follower of one room is also woken once per this many revisions, to move its position past the changes of other
-/// rooms. Otherwise it would have to scan a long stretch of the journal to reach its next change.
+/// The interval, in revisions, at which a follower of one room is woken even if that room has not changed. The follower
+/// then moves its position past the changes of other rooms. Otherwise it would have to scan a long stretch of the
+/// journal to reach its next change.
 pub(crate) const WAKE_INTERVAL_REVISIONS: u64 = 4096;
 /// A multiplier that spreads the wake-ups of followers with neighbouring ids over distant revisions. It must be odd.
 const SPREAD: u64 = 1237;
@@ -58,7 +59,8 @@ impl TypedQuery for GetFollowerTopics {
 /// Returns the topics to watch for a filter. The list is never empty.
 fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Topic>, Fatal> {
     let room = filter.room;
-    // Deleting the room ends a hook or a poll, so watch for that even if the filter excludes it.
+    // Always watch for the room's deletion, even if the filter excludes it, because it ends a hook or a waiting request
+    // for that room.
     let is_watched =
         |kind: &&ChangeKind| filter.matches_kind(**kind) || (room.is_some() && **kind == ChangeKind::RoomDeleted);
     let kinds = ChangeKind::ALL.iter().filter(is_watched);
@@ -68,8 +70,9 @@ fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Top
     if room.is_none() && indexed.is_some_and(|kinds| !kinds.is_empty()) {
         return Ok(changes.collect());
     }
-    // A follower of a quiet room can also skip ahead cheaply. Other followers are woken after as many revisions as one
-    // take can scan.
+    // Choose how often to wake the follower. A follower of one room needs few wake-ups, because it can skip ahead
+    // cheaply while the room is quiet. Other followers are woken after as many revisions as one `TakeDeliveries`
+    // command can scan.
     let every = if room.is_some() {
         WAKE_INTERVAL_REVISIONS
     } else {

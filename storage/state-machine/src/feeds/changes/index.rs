@@ -59,7 +59,8 @@ pub(crate) fn record<V: View>(
     Ok(())
 }
 
-/// Returns the filter's kinds, if it names any and the index covers all changes after the revision `after`.
+/// Returns the kinds of change that the filter selects, if the index can be used for them. Returns `None` if the filter
+/// names no kinds, or if the index does not cover all changes after the revision `after`.
 pub(super) fn covered<'f, V: View + ?Sized>(
     read: &Reader<'_, V>,
     filter: &'f Filter,

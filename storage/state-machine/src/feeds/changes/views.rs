@@ -35,7 +35,7 @@ pub enum Content {
     UserDeleted(UserId),
     Account {
         user: UserId,
-        /// `sessions`, `data` or `invitations`.
+        /// The part of the account that changed: `sessions`, `data` or `invitations`.
         part: &'static str,
     },
     Record(Record),

@@ -69,7 +69,7 @@ impl TypedQuery for GetFeedByRooms<'_> {
         for room in self.rooms {
             merge.add_room(read, who, *room, after, now)?;
         }
-        // Finishing a change that the client has partly seen also counts as progress.
+        // Check whether this page makes progress. Finishing a change that the client has partly seen also counts.
         let is_more = merge.through > after.revision || merge.through == through || after.index != Position::WHOLE;
         if merge.through >= after.revision && is_more {
             return Ok(merge.into_page(through, now));
@@ -106,7 +106,7 @@ struct Merge {
     /// Keyed by revision, room, and index within the change. Private events come last in their change.
     events: BTreeMap<(Revision, u64, u32), FeedEvent>,
     bytes: usize,
-    /// The last revision whose events are all in `kept`.
+    /// The last revision whose events are all in `events`.
     through: Revision,
 }
 
@@ -279,7 +279,8 @@ impl Merge {
                     index: index + 1,
                     ..now
                 },
-                // A client that resumes inside this change gets the whole change again.
+                // This event is not the last of its change, so it gets the position before the change. A client that
+                // resumes here gets the whole change again.
                 _ => Position {
                     revision: Revision(rev.0 - 1),
                     ..now

@@ -77,7 +77,9 @@ pub struct Run {
 impl Run {
     pub(crate) async fn run(self, client: &Client) -> Result<(), Failure> {
         if self.terms.ttl < TTL_MIN {
-            return Err(Failure::Usage("lock run needs a ttl of at least 1 s".into()));
+            return Err(Failure::Usage(
+                "`quorate lock run` needs a --ttl of at least 1 s".into(),
+            ));
         }
         let mut signals = Signals::listen().map_err(Failure::local)?;
         // Installing a handler also overrides an inherited "ignore SIGCHLD". With that setting the kernel would reap
@@ -158,7 +160,8 @@ impl Run {
         };
         let renewals = Renewer::new(client, claim, bounds)?;
         let mut expires_in_ms = held.expires_in_ms;
-        // The ttl is counted from the request, so a long wait for the lock uses it up. Renew before starting.
+        // The ttl is counted from the time the acquire request was sent, so a long wait for the lock uses up the ttl.
+        // In that case, renew the lock before starting the command.
         if clock::now() >= asked + bounds.renew_every {
             asked = clock::now();
             let quickly = client.with_times(bounds.renew_every, bounds.attempt_timeout);

@@ -59,12 +59,14 @@ impl Lease {
                 token,
             } => match client.put_candidate(election, id, terms).await {
                 Ok(seen) => {
-                    // This request re-adds a removed candidate, which may then lead with a new token. That is a loss
-                    // too.
+                    // If the candidate had been removed, this heartbeat adds it again, and it may then lead with a new
+                    // token. Compare the tokens, so that this also counts as lost leadership.
                     let leads = seen.leader.is_some_and(|leader| leader.token == *token);
                     match seen.candidates.iter().find(|candidate| leads && candidate.id == *id) {
                         Some(own) => certain(own.expires_in_ms),
-                        None => RenewalResult::Lost(format!("the lead of \"{election}\" is lost")),
+                        None => RenewalResult::Lost(format!(
+                            "the lead of \"{election}\" is lost: this candidate is no longer the election's leader"
+                        )),
                     }
                 }
                 // The candidate was removed and cannot be re-added: another user has its id, or the election is full.

@@ -47,7 +47,8 @@ impl GuardedCommand<'_> {
         format!("{} \"{}\"", self.kind, self.name)
     }
 
-    /// Runs the command until it exits or the tenure ends. The SIGCHLD stream `children` must be created beforehand.
+    /// Runs the command until it exits, or until it must be stopped because the lock or leadership is ending. The
+    /// SIGCHLD stream `children` must be created beforehand.
     pub(crate) async fn supervise(
         &self,
         bounds: LeaseTiming,
@@ -81,7 +82,7 @@ impl GuardedCommand<'_> {
                 ending = Some((why, bounds.kill_at(certain)));
             }
             let next = match &ending {
-                // `running.end()` below kills the remaining processes.
+                // Leave the loop. `running.kill_and_wait()` below kills the remaining processes.
                 Some((_, kill_at)) if now >= *kill_at => break Ok(()),
                 Some((_, kill_at)) => *kill_at,
                 None => bounds.term_at(certain),
@@ -208,7 +209,8 @@ impl Running {
         if left == Survivors::None {
             self.watchdog.done().await;
         }
-        // Otherwise the watchdog's pipe closes without `done`, which makes it kill the group once more.
+        // If processes remain, the watchdog is not sent `done`. Its pipe just closes, which makes it kill the group
+        // once more.
         (status, left)
     }
 }

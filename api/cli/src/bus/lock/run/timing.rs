@@ -35,8 +35,9 @@ const DRIFT: u32 = 1000;
 pub(crate) struct LeaseTiming {
     /// The time from sending a successful renewal to sending the next one.
     pub(crate) renew_every: Duration,
-    /// The time-out of one renewal attempt, which limits the time lost on a dead or paused node. Three attempts and
-    /// their pauses fit between the time a renewal is due and `term`, which is at least a third of the ttl.
+    /// The time-out of one renewal attempt, which limits the time lost on a dead or paused node. At least a third of
+    /// the ttl lies between the time a renewal is due and the time the command gets SIGTERM. Three attempts and their
+    /// pauses fit into that period.
     pub(crate) attempt_timeout: Duration,
     term_lead: Duration,
     kill_lead: Duration,

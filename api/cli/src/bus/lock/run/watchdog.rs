@@ -25,7 +25,8 @@ pub struct RunWatchdog {}
 
 impl RunWatchdog {
     pub(crate) fn run(self) -> Result<(), Failure> {
-        // At most two lines are queued, so the loop below is never far behind.
+        // The channel holds at most two lines from `run`, so the loop below never acts on a deadline that is far out of
+        // date.
         let (lines, told) = mpsc::sync_channel::<String>(2);
         std::thread::spawn(move || {
             for line in std::io::stdin().lock().lines().map_while(Result::ok) {
