@@ -80,7 +80,7 @@ fn is<P: BinaryProperty>(c: char) -> bool {
 mod tests {
     use super::*;
 
-    fn unseen(text: &str) -> String {
+    fn flagged(text: &str) -> String {
         characters(text).filter(|(_, unseen)| *unseen).map(|(c, _)| c).collect()
     }
 
@@ -104,7 +104,7 @@ mod tests {
             "葛\u{e0100}城",
             "ᠠ\u{180b}",
         ] {
-            assert_eq!(unseen(name), "", "{name}");
+            assert_eq!(flagged(name), "", "{name}");
         }
     }
 
@@ -130,14 +130,14 @@ mod tests {
             '\u{e0100}',
         ] {
             for name in [format!("kim{c}"), format!("{c}kim"), format!("k{c}im")] {
-                assert_eq!(unseen(&name), c.to_string(), "{}", name.escape_unicode());
+                assert_eq!(flagged(&name), c.to_string(), "{}", name.escape_unicode());
             }
         }
         for name in ["kim\u{200d}", "\u{200c}kim", "7\u{200d}7", "1\u{fe0f}", "😀\u{200c}"] {
-            assert_eq!(unseen(name).chars().count(), 1, "{}", name.escape_unicode());
+            assert_eq!(flagged(name).chars().count(), 1, "{}", name.escape_unicode());
         }
         // One joiner too many, and a flag whose tags lack the terminator.
-        assert_eq!(unseen("k\u{200d}\u{200d}m").chars().count(), 1);
-        assert_eq!(unseen("🏴\u{e0067}\u{e0062}").chars().count(), 2);
+        assert_eq!(flagged("k\u{200d}\u{200d}m").chars().count(), 1);
+        assert_eq!(flagged("🏴\u{e0067}\u{e0062}").chars().count(), 2);
     }
 }

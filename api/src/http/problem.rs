@@ -291,7 +291,7 @@ impl Problem {
     }
 
     /// Returns the wire form that HTTP responses and WebSocket frames share.
-    fn to_wire(&mut self, request_id: &str) -> quorate_client::wire::Problem {
+    fn take_wire_form(&mut self, request_id: &str) -> quorate_client::wire::Problem {
         let (status, code, title, retryable) = row(self.kind);
         quorate_client::wire::Problem {
             type_: format!("urn:quorate:problem:{code}"),
@@ -314,7 +314,7 @@ impl Problem {
             position: self.position().map(|position| position.to_string()),
             replayed: header(IDEMPOTENCY_REPLAYED).is_some(),
             problem: SocketProblem {
-                problem: self.to_wire(request_id),
+                problem: self.take_wire_form(request_id),
                 retry_after_ms: retry_after_s.map(|seconds| seconds * 1000),
             },
         }
@@ -328,7 +328,7 @@ impl Problem {
             response
         } else {
             let body = Written {
-                problem: self.to_wire(request_id),
+                problem: self.take_wire_form(request_id),
                 oldest: self.oldest,
                 held: self.held,
             };

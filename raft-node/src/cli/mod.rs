@@ -14,7 +14,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_api::new_name;
 use quorate_cli::accounts::{login, notify, sessions, user};
 use quorate_cli::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use quorate_cli::chat::{
@@ -328,7 +327,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
                 ));
             }
             // An import runs unattended for a long time, so its time-out must outlast a failover or a restart.
-            block_on(import.run(global.client(Duration::from_secs(120))?, new_name::refusal, output))
+            block_on(import.run(global.client(Duration::from_secs(120))?, output))
         }
         // Export and backup use the same long time-out as import, to outlast a failover or a restart.
         Command::Export(export) => block_on(export.run(global.client(Duration::from_secs(120))?, output)),

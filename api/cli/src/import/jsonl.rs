@@ -17,7 +17,6 @@ use quorate_client::wire::{Attributes, BatchMessage, BatchPost, Mentions, Messag
 use quorate_state_machine::{Rejection, fields, names};
 use serde::Deserialize;
 
-use super::NameCheck;
 use super::format::Format;
 use super::key::FileKey;
 use super::lines::{Blanks, TextLine};
@@ -51,7 +50,6 @@ pub(crate) struct JsonLines {
     fingerprints: Vec<u64>,
     /// The original seq of each line, in ascending order. A line without a seq gets the previous line's seq plus one.
     seqs: Vec<u64>,
-    check_name: NameCheck,
     /// See [`Format::senders_that_must_exist`].
     old_names: BTreeMap<String, (u64, String)>,
     /// The number of lines that the room already has.
@@ -60,13 +58,12 @@ pub(crate) struct JsonLines {
 }
 
 impl JsonLines {
-    pub(crate) fn new(name: &str, check_name: NameCheck) -> Self {
+    pub(crate) fn new(name: &str) -> Self {
         Self {
             key: FileKey::new("jsonl", name),
             fingerprints: Vec::new(),
             seqs: Vec::new(),
             old_names: BTreeMap::new(),
-            check_name,
             done: 0,
             base: 0,
         }
@@ -93,7 +90,7 @@ impl Format for JsonLines {
                 "has seq {seq}, which is not greater than the previous seq {last}"
             ));
         }
-        if let Some(why) = (self.check_name)(&given.sender) {
+        if let Some(why) = quorate_names::refusal(&given.sender) {
             self.old_names.entry(given.sender).or_insert((number, why));
         }
         self.seqs.push(seq);

@@ -32,9 +32,6 @@ use irc_log::IrcLog;
 use jsonl::JsonLines;
 use timestamp::iso_date;
 
-/// Returns the reason why a new user cannot have a name, or `None` if it can. The rule belongs to the server.
-pub type NameCheck = fn(&str) -> Option<String>;
-
 const IRC_HELP: &str = "\
 Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Each line becomes one message:
   <nick> text        a `text` message from nick
@@ -136,7 +133,7 @@ pub enum Import {
 }
 
 impl Import {
-    pub async fn run(self, client: Client, check_name: NameCheck, output: &Output) -> Result<(), Failure> {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (mut sources, room, batch_lines, threads) = match self {
             Import::Irc {
                 files,
@@ -159,7 +156,7 @@ impl Import {
                 room,
                 encoding,
                 batch_lines,
-            } => (jsonl_sources(&file, encoding, check_name)?, room, batch_lines, None),
+            } => (jsonl_sources(&file, encoding)?, room, batch_lines, None),
         };
         let summary = run::import(
             &client,
@@ -174,15 +171,9 @@ impl Import {
 }
 
 /// Imports a file of JSON lines into a room.
-pub async fn jsonl(
-    client: &Client,
-    file: &PathBuf,
-    room: &str,
-    check_name: NameCheck,
-    output: &Output,
-) -> Result<(), Failure> {
+pub async fn jsonl(client: &Client, file: &PathBuf, room: &str, output: &Output) -> Result<(), Failure> {
     const BATCH_LINES: usize = 200;
-    let mut sources = jsonl_sources(file, None, check_name)?;
+    let mut sources = jsonl_sources(file, None)?;
     let summary = run::import(client, room, &mut sources, BATCH_LINES, None).await?;
     output.value(&summary, || summary.text())
 }
@@ -198,9 +189,9 @@ fn irc_sources(
     })
 }
 
-fn jsonl_sources(file: &PathBuf, encoding: OptionalEncoding, check_name: NameCheck) -> Result<Vec<Source>, Failure> {
+fn jsonl_sources(file: &PathBuf, encoding: OptionalEncoding) -> Result<Vec<Source>, Failure> {
     sources(std::slice::from_ref(file), encoding, |name| {
-        Box::new(JsonLines::new(name, check_name))
+        Box::new(JsonLines::new(name))
     })
 }
 

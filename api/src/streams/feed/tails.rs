@@ -226,7 +226,7 @@ mod tests {
         follower
     }
 
-    fn kept(follower: &TailHandle) -> bool {
+    fn is_cached(follower: &TailHandle) -> bool {
         matches!(follower.lookup(at(0)), Lookup::Pieces { .. })
     }
 
@@ -249,7 +249,7 @@ mod tests {
             at(10),
         );
         let third = fill(&tails, 3, 10);
-        assert_eq!([&first, &second, &third].map(kept), [true, false, true]);
+        assert_eq!([&first, &second, &third].map(is_cached), [true, false, true]);
         assert_eq!(second.lookup(at(0)), Lookup::OutOfRange);
         assert_eq!(
             second.lookup(at(10)),
@@ -260,7 +260,7 @@ mod tests {
         // A tail lives as long as any of its readers.
         let again = tails.follow(RoomId(3), || unreachable!("the tail is already subscribed"));
         drop(third);
-        assert!(kept(&again));
+        assert!(is_cached(&again));
         drop((first, second, again));
         assert_eq!((gauge.get(), tails.rooms().bytes), (0, 0));
         assert!(tails.rooms().followed.is_empty() && tails.rooms().by_age.is_empty());

@@ -102,7 +102,7 @@ impl RequestSpec {
     }
 
     /// Makes this user the caller. The user need not exist.
-    pub(super) fn as_user(self, user: &str) -> Self {
+    pub(super) fn by_user(self, user: &str) -> Self {
         self.without("authorization").replace_header("x-quorate-user", user)
     }
 
@@ -192,7 +192,7 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &Fixture) -> Vec
         ask = match headers.next().unwrap() {
             "root" => ask,
             "session" => ask.with_token(&format!("Bearer {}", world.session)),
-            user => ask.as_user(user),
+            user => ask.by_user(user),
         };
         for header in headers {
             let (name, value) = header.split_once(':').unwrap();

@@ -37,7 +37,7 @@ pub(super) fn cases(route: &Route, world: &Fixture) -> Vec<Case> {
         cases.push(Case::new(422, "idempotency_mismatch", used));
     }
     if route.pattern.contains("{room}") && !route.pattern.contains("/incoming") {
-        cases.push(Case::new(403, "banned", route.valid.clone().as_user("mallory")));
+        cases.push(Case::new(403, "banned", route.valid.clone().by_user("mallory")));
     }
     cases.extend(replica(route));
     cases
@@ -286,10 +286,10 @@ fn caller(route: &Route, world: &Fixture) -> Vec<Case> {
     let mut cases: Vec<Case> = tokens.map(|token| nobody(route.valid.clone().with_token(token))).into();
     // A sign-in needs no authenticated caller.
     if !route.is_sign_in() {
-        cases.extend(["nobody", "root"].map(|user| nobody(route.valid.clone().as_user(user))));
+        cases.extend(["nobody", "root"].map(|user| nobody(route.valid.clone().by_user(user))));
         let bare = route.valid.clone().without("authorization");
         cases.push(nobody(bare.clone()).with(Fault::Enforced));
-        cases.push(nobody(bare.as_user("ann")).with(Fault::Enforced));
+        cases.push(nobody(bare.by_user("ann")).with(Fault::Enforced));
     }
     cases
 }
@@ -298,7 +298,7 @@ fn node(route: &Route) -> Vec<Case> {
     // Root has no rate limit, so call as ann. A request with a token already uses ann's session.
     let limited = match route.valid.headers.iter().any(|(name, _)| name == "authorization") {
         true => route.valid.clone(),
-        false => route.valid.clone().as_user("ann"),
+        false => route.valid.clone().by_user("ann"),
     };
     let mut cases = vec![Case::new(429, "rate_limited", limited).with(Fault::Limited)];
     let mut full = |bound, reach| {
@@ -407,7 +407,7 @@ fn replica(route: &Route) -> Vec<Case> {
         // Root's request needs no read of the state. Call as a user, who must be looked up there.
         cases
             .iter_mut()
-            .for_each(|case| case.request = case.request.clone().as_user("ann"));
+            .for_each(|case| case.request = case.request.clone().by_user("ann"));
     }
     if route.takes_positions() {
         let expired = route.valid.clone().header("x-quorate-min-position", EXPIRED);

@@ -11,7 +11,6 @@ use std::path::Path;
 
 use anyhow::Context;
 use jiff::Timestamp;
-use quorate_api::new_name;
 use quorate_cli::import;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::{Output, escape_text};
@@ -74,7 +73,7 @@ pub(super) async fn restore(
         target.create_room(&old.room).await?;
         let left_out = target.add_members(&old.members).await?;
         // The import prints its summary last. Finish the room even if printing fails.
-        let printed = match import::jsonl(client, &lines, target.name, new_name::refusal, output).await {
+        let printed = match import::jsonl(client, &lines, target.name, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };

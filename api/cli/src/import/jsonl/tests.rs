@@ -36,7 +36,7 @@ fn json(message: &Message) -> TextLine {
 
 /// Returns a file with these messages, after its check pass.
 fn file(messages: &[Message]) -> JsonLines {
-    let mut file = JsonLines::new("f", |_| None);
+    let mut file = JsonLines::new("f");
     for (number, message) in (1..).zip(messages) {
         file.check(number, &json(message)).expect("a message");
     }
@@ -153,7 +153,7 @@ fn a_line_needs_only_sender_time_and_text() {
         r#"{"sender": "kim", "sent_at": "2024-02-29T07:15:00+01:00", "text": "high tide"}"#,
         r#"{"sender": "lee", "sent_at": "2024-02-29T06:16:00.5Z", "text": "yes", "reply_to": 1, "mood": {}}"#,
     ];
-    let mut file = JsonLines::new("f", |_| None);
+    let mut file = JsonLines::new("f");
     for (number, text) in (1..).zip(lines) {
         file.check(number, &line(text)).expect("a message");
     }
@@ -192,10 +192,10 @@ fn an_invalid_line_is_refused_with_the_reason() {
         ),
         (good.replace("\"kind\":\"text\"", "\"kind\":\"\""), "kind"),
     ] {
-        let why = JsonLines::new("f", |_| None).check(1, &line(&text)).expect_err(&text);
+        let why = JsonLines::new("f").check(1, &line(&text)).expect_err(&text);
         assert!(why.contains(word), "{why}");
     }
-    let mut file = JsonLines::new("f", |_| None);
+    let mut file = JsonLines::new("f");
     file.check(1, &line(&good)).expect("a message");
     let why = file.check(2, &line(&good)).expect_err("the same seq again");
     assert!(why.contains("is not greater than"), "{why}");
@@ -204,6 +204,6 @@ fn an_invalid_line_is_refused_with_the_reason() {
         replaced_bytes: 1,
         ended: true,
     };
-    let why = JsonLines::new("f", |_| None).check(1, &replaced).expect_err("no text");
+    let why = JsonLines::new("f").check(1, &replaced).expect_err("no text");
     assert!(why.contains("is not UTF-8"), "{why}");
 }
