@@ -241,7 +241,7 @@ pub(crate) fn render_mentions(text: Option<&str>) -> Option<wire::Mentions> {
 
 /// Converts a message to its wire type, which tests use as the reference encoding.
 #[cfg(test)]
-pub(crate) fn take_wire_form(message: Message) -> wire::Message {
+pub(crate) fn to_wire(message: Message) -> wire::Message {
     use crate::render::time::format_ms;
 
     wire::Message {
@@ -319,7 +319,7 @@ mod tests {
             full.kind.clone_from(&text);
             full.client_id = Some(text.clone());
             full.text = Some(text);
-            assert_eq!(written(&full), serde_json::to_string(&take_wire_form(full)).unwrap());
+            assert_eq!(written(&full), serde_json::to_string(&to_wire(full)).unwrap());
         }
     }
 
@@ -338,20 +338,14 @@ mod tests {
             count: Since(70),
             ..message()
         };
-        assert_eq!(
-            written(&full),
-            serde_json::to_string(&take_wire_form(full.clone())).unwrap()
-        );
+        assert_eq!(written(&full), serde_json::to_string(&to_wire(full.clone())).unwrap());
         for attributes in ["", "[]", "{"] {
             let broken = Message {
                 attributes: Some(attributes.to_owned()),
                 ..full.clone()
             };
             assert!(!written(&broken).contains("attributes"));
-            assert_eq!(
-                written(&broken),
-                serde_json::to_string(&take_wire_form(broken)).unwrap()
-            );
+            assert_eq!(written(&broken), serde_json::to_string(&to_wire(broken)).unwrap());
         }
         assert_eq!(
             written(&message()),
