@@ -14,6 +14,7 @@ use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use http::Request;
 use quorate_service::Service;
+use quorate_service::admission::concurrency::Class;
 use quorate_service::config::ApiConfig;
 use quorate_service::error::Kind;
 use quorate_service::replica::SharedReplica;
@@ -92,6 +93,12 @@ impl Table {
             tag: self.tag,
             ..operation
         });
+        assert_eq!(
+            operation.class == Some(Class::Admin),
+            operation.path.starts_with("/v1/cluster") || operation.path.starts_with("/v1/backup"),
+            "exactly the routes for the cluster and for backups are administrative: {}",
+            operation.path
+        );
         let method = MethodFilter::try_from(operation.method.clone()).expect("operations use standard HTTP methods");
         if operation.allowed_in_transactions {
             self.steps

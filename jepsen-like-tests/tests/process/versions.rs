@@ -134,7 +134,7 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     let ended = process.wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(!ended.success(), "{ended}");
     let told = process.log_tail(4 << 10);
-    let why = format!("the cluster is at version {CLUSTER_VERSION}, this build supports 1 to 1: use a newer build");
+    let why = format!("the cluster is at version {CLUSTER_VERSION}, but this build supports 1 to 1: use a newer build");
     assert!(told.contains(&why), "{told}");
     chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
 

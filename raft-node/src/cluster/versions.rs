@@ -71,12 +71,12 @@ mod tests {
         assert_eq!(old.check(1), Ok(()));
         assert_eq!(
             old.check(2).unwrap_err().to_string(),
-            "the cluster is at version 2, this build supports 1 to 1: use a newer build"
+            "the cluster is at version 2, but this build supports 1 to 1: use a newer build"
         );
         let new = Supported { min: 2, max: 3 };
         assert_eq!(
             new.check(1).unwrap_err().to_string(),
-            "the cluster is at version 1, this build supports 2 to 3: use an older build"
+            "the cluster is at version 1, but this build supports 2 to 3: use an older build"
         );
     }
 }

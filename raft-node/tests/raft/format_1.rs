@@ -92,6 +92,15 @@ fn frames_decode_as_recorded() {
     for line in text(&file).lines().filter(|line| !line.starts_with(' ')) {
         writeln!(read, "{line}\n  {}", Sent::new(line).read()).unwrap();
     }
+    // The recording has the names that these types had in its release.
+    for (name, recorded) in [
+        ("WireVoteRequest", "VoteAsk"),
+        ("WireVoteResponse", "VoteAnswer"),
+        ("StatusReply", "StatusAnswer"),
+        ("LostLeaderReply", "LostAnswer"),
+    ] {
+        read = read.replace(name, recorded);
+    }
     assert_file_eq(&file, &read);
 }
 

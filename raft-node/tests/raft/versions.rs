@@ -25,7 +25,7 @@ use crate::membership::new_node;
 const SEVERAL_POLLS: Duration = Duration::from_millis(1200);
 
 fn too_new(whose: &str) -> String {
-    format!("the cluster is at version {VERSION_MAX}, {whose} supports 1 to 1: use a newer build")
+    format!("the cluster is at version {VERSION_MAX}, but {whose} supports 1 to 1: use a newer build")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

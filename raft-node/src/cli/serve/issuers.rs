@@ -201,7 +201,7 @@ mod tests {
             (format!("{URL}algorithms = [\"HS256\"]"), "needs a secret_file"),
             (format!("{URL}algorithms = [\"none\"]"), "is unknown"),
             (format!("{URL}algorithms = []"), "must not be empty"),
-            (format!("{URL}session_ttl = \"400d\""), "ttl_ms is from"),
+            (format!("{URL}session_ttl = \"400d\""), "ttl_ms must be"),
             (format!("{URL}audiences = \"x\""), "unknown field"),
             (
                 format!("{URL}[[issuer]]\nissuer = \"idp\"\naudience = \"b\"\n{URL}"),

@@ -326,7 +326,7 @@ async fn another_log_of_the_same_name_is_refused() {
     );
     let failure = store.import(&[log]).await.expect_err("line 2 differs");
     assert!(
-        matches!(&failure, Failure::Usage(text) if text.contains("line 2 is not message 2") && text.contains("rename")),
+        matches!(&failure, Failure::Usage(text) if text.contains("line 2 differs from message 2") && text.contains("rename")),
         "{failure:?}"
     );
     assert_eq!(store.texts(), ["hi", "one"]);
