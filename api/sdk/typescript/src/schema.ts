@@ -9,8 +9,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Hold the state for a backup
-         * @description The answering node holds its state as it is now, and hands it out in pieces. It gives it up when nobody has asked for a piece for ten minutes, after a day, when its disk fills up, and when it restarts: then begin again. It holds two at a time.
+         * Start a backup
+         * @description The responding node holds a copy of its current state and serves it in pieces. It releases the copy after ten minutes without a request for a piece, after one day, when its disk fills up, or when it restarts. In that case, start again. A node holds at most two backups at a time.
          */
         get: operations["beginBackup"];
         put?: never;
@@ -29,8 +29,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Get a piece of a state that is held
-         * @description Only the node that holds it has the pieces. Each may be asked for again, in any order.
+         * Download a piece of a backup
+         * @description Ask the node that started the backup. Pieces can be requested repeatedly and in any order.
          */
         get: operations["getBackupPiece"];
         put?: never;
@@ -50,7 +50,7 @@ export interface paths {
         };
         /**
          * Read every change of the store, in order
-         * @description For admins and services. Ask again with the `position` of the answer, at once if it says `more`.
+         * @description For admins and services. Repeat with the returned `position`, immediately if `more` is true.
          */
         get: operations["listChanges"];
         put?: never;
@@ -70,7 +70,7 @@ export interface paths {
         };
         /**
          * Show the cluster as this node sees it
-         * @description It answers without a quorum.
+         * @description Works without a quorum.
          */
         get: operations["getCluster"];
         put?: never;
@@ -91,8 +91,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Begin to add or replace a node
-         * @description Its progress is in `GET /v1/cluster`.
+         * Start adding or replacing a node
+         * @description `GET /v1/cluster` shows the progress.
          */
         post: operations["addNode"];
         delete?: never;
@@ -127,7 +127,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Begin a snapshot of the asked node */
+        /** Start a snapshot on the node that receives the request */
         post: operations["takeSnapshot"];
         delete?: never;
         options?: never;
@@ -145,8 +145,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Hand leadership over
-         * @description To the voter `to`, else to the one whose log is furthest. It answers when that one leads.
+         * Transfer leadership
+         * @description Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.
          */
         post: operations["transferLeadership"];
         delete?: never;
@@ -164,7 +164,7 @@ export interface paths {
         };
         /**
          * Compare the states of all nodes
-         * @description Each node hashes its whole state after one entry of the log: give it the time that takes.
+         * @description Each node hashes its whole state at the same log entry. Allow a long enough time-out.
          */
         get: operations["verifyCluster"];
         put?: never;
@@ -202,8 +202,8 @@ export interface paths {
         /** Read a group's settings and progress */
         get: operations["getGroup"];
         /**
-         * Make a group, or replace its settings
-         * @description For admins and services. `position` moves an existing group and drops what is pending.
+         * Create a group, or replace its settings
+         * @description For admins and services. `position` moves an existing group and drops its pending deliveries.
          */
         put: operations["putGroup"];
         post?: never;
@@ -225,7 +225,7 @@ export interface paths {
         put?: never;
         /**
          * Acknowledge deliveries
-         * @description Safe to repeat. Deliveries that are no longer out are ignored.
+         * @description Safe to repeat. Deliveries that are not in flight are ignored.
          */
         post: operations["ack"];
         delete?: never;
@@ -241,7 +241,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List what failed too often */
+        /** List dead letters: changes whose delivery failed too often */
         get: operations["listDeadLetters"];
         put?: never;
         post?: never;
@@ -262,7 +262,7 @@ export interface paths {
         put?: never;
         /**
          * Deliver dead letters again
-         * @description Without `positions`, the oldest 1,000, as far as the group has room for them.
+         * @description Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.
          */
         post: operations["requeue"];
         delete?: never;
@@ -281,8 +281,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Give deliveries back
-         * @description Safe to repeat. The later deliveries of their rooms go back too.
+         * Return deliveries for a retry
+         * @description Safe to repeat. Later deliveries from the same rooms are returned too.
          */
         post: operations["nack"];
         delete?: never;
@@ -302,7 +302,7 @@ export interface paths {
         put?: never;
         /**
          * Take the next changes of a group
-         * @description A repetition with the same `Idempotency-Key` gets the same deliveries while they are out.
+         * @description A retry with the same `Idempotency-Key` gets the same deliveries while they are in flight.
          */
         post: operations["nextDeliveries"];
         delete?: never;
@@ -320,8 +320,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Open the direct room with somebody
-         * @description It is made if there is none: 201.
+         * Open the direct room with a user
+         * @description Creates the room and returns 201 if it does not exist yet.
          */
         put: operations["openDirect"];
         post?: never;
@@ -338,7 +338,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show who leads, and who is next */
+        /** Show an election's leader and candidates */
         get: operations["getElection"];
         put?: never;
         post?: never;
@@ -357,8 +357,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Become a candidate, or stay one
-         * @description The candidate that came first leads. Repeat the request every third of `ttl_ms`. A write with `If-Lock: ELECTION;token=N` is applied only while that token leads.
+         * Become a candidate, or renew a candidacy
+         * @description The earliest candidate is the leader. Repeat the request every third of `ttl_ms`. A write with `If-Lock: ELECTION;token=N` is applied only while the leader has that token.
          */
         put: operations["putCandidate"];
         post?: never;
@@ -378,7 +378,7 @@ export interface paths {
         };
         /**
          * Follow an election
-         * @description Server-Sent Events: the present state at once, and again after each change. States in between may be left out. A comment every 10 s says that the last event is still true.
+         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.
          */
         get: operations["streamElection"];
         put?: never;
@@ -400,7 +400,7 @@ export interface paths {
         put?: never;
         /**
          * Upload a file
-         * @description The body is the file. It is removed when no message and no avatar has named it for a day.
+         * @description The body is the file. A file is deleted once no message or avatar has used it for a day.
          */
         post: operations["uploadFile"];
         delete?: never;
@@ -417,8 +417,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Read a file, a part of it, or a smaller picture
-         * @description For its sender, for readers of a message that names it, and for all if it is an avatar.
+         * Download a file, a range of it, or a scaled-down picture
+         * @description Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.
          */
         get: operations["getFile"];
         put?: never;
@@ -439,8 +439,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Make a link that needs no token
-         * @description Good on every node for 15 minutes, as long as the caller may read the file.
+         * Create a link that needs no token
+         * @description The link is valid on every node for 15 minutes, as long as the caller may read the file.
          */
         post: operations["linkFile"];
         delete?: never;
@@ -476,8 +476,8 @@ export interface paths {
         /** Read a hook's settings and progress */
         get: operations["getHook"];
         /**
-         * Have changes posted to a URL
-         * @description For admins and services, and for an owner with `room`. It resumes a paused hook, and keeps its secret.
+         * Create or update a hook that posts changes to a URL
+         * @description For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its secret, and resumes it if it is paused.
          */
         put: operations["putHook"];
         post?: never;
@@ -516,7 +516,7 @@ export interface paths {
         put?: never;
         /**
          * Send a change again
-         * @description A delivery that is still pending stops waiting for its next attempt.
+         * @description If the delivery is still pending, its next attempt is made without further delay.
          */
         post: operations["retryHookDelivery"];
         delete?: never;
@@ -552,12 +552,12 @@ export interface paths {
         /** Show who holds a lock, and who waits for it */
         get: operations["getLock"];
         /**
-         * Take a lock, or wait for it
-         * @description Who waits is served first come, first served; `wait_ms` is added to the request's time. `expires_in_ms` is to be counted from before the request was sent. A write with `If-Lock: NAME;token=N` is applied only while the lock is held with that token.
+         * Acquire a lock, or wait for it
+         * @description Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. Count `expires_in_ms` from just before you sent the request. A write with `If-Lock: NAME;token=N` is applied only while the lock is held with that token.
          */
         put: operations["acquireLock"];
         post?: never;
-        /** Give a lock back, or break it */
+        /** Release a lock, or break it */
         delete: operations["releaseLock"];
         options?: never;
         head?: never;
@@ -573,7 +573,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Hold a lock for longer */
+        /** Renew a lock */
         post: operations["renewLock"];
         delete?: never;
         options?: never;
@@ -590,7 +590,7 @@ export interface paths {
         };
         /**
          * Follow a lock
-         * @description Server-Sent Events: the present state at once, and again after each change. States in between may be left out. A comment every 10 s says that the last event is still true.
+         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.
          */
         get: operations["streamLock"];
         put?: never;
@@ -609,8 +609,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Say who asks
-         * @description Whom a token, or `X-Quorate-User`, stands for; `root` for the administrator.
+         * Show who the caller is
+         * @description Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.
          */
         get: operations["getMe"];
         put?: never;
@@ -628,7 +628,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List whom the caller has blocked */
+        /** List the users that the caller has blocked */
         get: operations["listBlocked"];
         put?: never;
         post?: never;
@@ -648,11 +648,11 @@ export interface paths {
         get?: never;
         /**
          * Block a user
-         * @description He can neither write to the caller directly, nor invite or mention him.
+         * @description A blocked user cannot send the caller direct messages, invitations or mentions.
          */
         put: operations["block"];
         post?: never;
-        /** Block a user no longer */
+        /** Unblock a user */
         delete: operations["unblock"];
         options?: never;
         head?: never;
@@ -666,7 +666,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List what the caller keeps */
+        /** List the caller's data keys */
         get: operations["listData"];
         put?: never;
         post?: never;
@@ -683,15 +683,15 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read what the caller keeps under a key */
+        /** Read a private value */
         get: operations["getData"];
         /**
-         * Keep something for the caller
-         * @description Any JSON but null, up to 64 KiB; 100 keys and 1 MiB a user. Nobody else reads it.
+         * Store a private value
+         * @description Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.
          */
         put: operations["putData"];
         post?: never;
-        /** Delete what the caller keeps under a key */
+        /** Delete a private value */
         delete: operations["deleteData"];
         options?: never;
         head?: never;
@@ -705,7 +705,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List where the caller is notified */
+        /** List the caller's push devices */
         get: operations["listDevices"];
         put?: never;
         post?: never;
@@ -724,8 +724,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Have notifications sent to a device
-         * @description Give `url` or `web_push`. A user has up to 20 devices; each goes with the session that registered it.
+         * Register a device for notifications
+         * @description Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session that registered it ends.
          */
         put: operations["putDevice"];
         post?: never;
@@ -743,7 +743,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List where the caller is invited */
+        /** List the caller's invitations */
         get: operations["listInvitations"];
         put?: never;
         post?: never;
@@ -760,9 +760,9 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read what the caller is notified of */
+        /** Read the caller's notification settings */
         get: operations["getNotifications"];
-        /** Choose what the caller is notified of */
+        /** Set the caller's notification settings */
         put: operations["putNotifications"];
         post?: never;
         delete?: never;
@@ -780,7 +780,7 @@ export interface paths {
         };
         /**
          * List the caller's rooms, the most recently active first
-         * @description With the last message of each. The feed goes on from `position`, which all pages have alike.
+         * @description Includes each room's last message. Start the feed at `position`, which is equal on all pages.
          */
         get: operations["getOverview"];
         put?: never;
@@ -798,11 +798,11 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show who is there */
+        /** Show the presence of users */
         get: operations["getPresence"];
         /**
-         * Say whether the caller is there
-         * @description Whoever follows a feed is online by himself. What is said here ends with his last feed.
+         * Set the caller's presence
+         * @description A user with an open feed is online automatically. The state set here expires after the user's last feed closes.
          */
         put: operations["putPresence"];
         post?: never;
@@ -819,7 +819,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read the key that browsers subscribe with */
+        /** Read the public key for Web Push subscriptions */
         get: operations["getPushKey"];
         put?: never;
         post?: never;
@@ -838,8 +838,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Say how far the caller has read his rooms
-         * @description Up to 500 at once. Those that he is no member of are left out.
+         * Set how far the caller has read several rooms
+         * @description Up to 500 rooms per request. Rooms that the caller is not a member of are skipped.
          */
         put: operations["putReceipts"];
         post?: never;
@@ -858,7 +858,7 @@ export interface paths {
         };
         /**
          * List a collection
-         * @description By key. A page is one consistent state.
+         * @description Sorted by key. Each page is read from one consistent state.
          */
         get: operations["listRecords"];
         put?: never;
@@ -879,8 +879,8 @@ export interface paths {
         /** Read a record */
         get: operations["getRecord"];
         /**
-         * Make a record, or replace it
-         * @description For admins and services. Every write has a new revision, also one of the same value.
+         * Create or replace a record
+         * @description For admins and services. Every write gets a new revision, even if the value is unchanged.
          */
         put: operations["putRecord"];
         post?: never;
@@ -899,7 +899,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List what is reported and not dealt with yet
+         * List the open reports
          * @description Oldest first. For admins.
          */
         get: operations["listReports"];
@@ -921,7 +921,7 @@ export interface paths {
         get?: never;
         put?: never;
         post?: never;
-        /** Close a report that is dealt with */
+        /** Close a report */
         delete: operations["closeReport"];
         options?: never;
         head?: never;
@@ -943,7 +943,7 @@ export interface paths {
         put?: never;
         /**
          * Create a room
-         * @description The creator is its owner, except root, who is never a member.
+         * @description The creator becomes the owner, except for root, which is never a member of a room.
          */
         post: operations["createRoom"];
         delete?: never;
@@ -997,8 +997,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Ban somebody from a room
-         * @description By owners and moderators, against strangers and plain members. He may neither read nor write there, also if the room is public.
+         * Ban a user from a room
+         * @description Owners and moderators may ban non-members and ordinary members. A banned user can neither read nor write in the room, even if it is public.
          */
         put: operations["ban"];
         post?: never;
@@ -1020,8 +1020,8 @@ export interface paths {
         get: operations["listIncoming"];
         put?: never;
         /**
-         * Make a secret URL that posts to the room
-         * @description For owners, admins and services. The URL is shown only once. The same name again replaces it.
+         * Create a secret URL that posts to the room
+         * @description For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.
          */
         post: operations["createIncoming"];
         delete?: never;
@@ -1073,12 +1073,12 @@ export interface paths {
         };
         get?: never;
         /**
-         * Invite somebody to a room
-         * @description He comes in with `putMember`, or declines with `uninvite`. For those who may add members.
+         * Invite a user to a room
+         * @description For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.
          */
         put: operations["invite"];
         post?: never;
-        /** Take an invitation back, or decline it */
+        /** Withdraw or decline an invitation */
         delete: operations["uninvite"];
         options?: never;
         head?: never;
@@ -1111,8 +1111,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Add a member, or change the role of one
-         * @description Without a role a new member is `member`, and another one stays what he is.
+         * Add a member, or change a member's role
+         * @description If `role` is omitted, a new member gets `member` and an existing member keeps their role.
          */
         put: operations["putMember"];
         post?: never;
@@ -1132,13 +1132,13 @@ export interface paths {
         };
         /**
          * Read a page of the history
-         * @description Oldest first. Without a position it is the newest page; with two it is a 400.
+         * @description Oldest first. Give at most one of `after`, `before`, `around` and `at`. Without any of them, the newest page is returned.
          */
         get: operations["listMessages"];
         put?: never;
         /**
          * Send a message
-         * @description With a `client_id` it may be repeated safely for as long as the message lives.
+         * @description With a `client_id`, the request is safe to repeat for as long as the message exists.
          */
         post: operations["sendMessage"];
         delete?: never;
@@ -1158,7 +1158,7 @@ export interface paths {
         put?: never;
         /**
          * Send up to 1000 messages, all or none
-         * @description `sender` and `sent_at` are for root and admins, for imports; the sender must exist.
+         * @description Only root and admins may set `sender` and `sent_at`, for imports. The sender must exist.
          */
         post: operations["sendBatch"];
         delete?: never;
@@ -1179,15 +1179,15 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Take a message's content away
-         * @description By its sender, the room's owners and moderators, root and admins. The seq stays, the texts go.
+         * Redact a message
+         * @description Removes the message's content and earlier texts, but keeps its seq. Allowed for the sender, the room's owners and moderators, root and admins.
          */
         delete: operations["redactMessage"];
         options?: never;
         head?: never;
         /**
-         * Give a message another text
-         * @description By its sender, root and admins. The earlier text stays readable among the revisions.
+         * Edit a message's text
+         * @description Allowed for the sender, root and admins. The earlier text is kept as a revision.
          */
         patch: operations["editMessage"];
         trace?: never;
@@ -1202,7 +1202,7 @@ export interface paths {
         get?: never;
         /**
          * Pin a message
-         * @description By the room's owners and moderators. A message that is redacted is pinned no longer.
+         * @description For the room's owners and moderators. Redacting a message also unpins it.
          */
         put: operations["pinMessage"];
         post?: never;
@@ -1240,11 +1240,11 @@ export interface paths {
         get?: never;
         /**
          * React to a message
-         * @description A message takes 100 different reactions. The answer is the same if the reaction is there already.
+         * @description A message can have 100 different reactions. Repeating a reaction gives the same response.
          */
         put: operations["react"];
         post?: never;
-        /** Take back a reaction */
+        /** Remove a reaction */
         delete: operations["unreact"];
         options?: never;
         head?: never;
@@ -1292,7 +1292,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show how many have got and read a message */
+        /** Show how many members have received and read a message */
         get: operations["getMessageStatus"];
         put?: never;
         post?: never;
@@ -1332,8 +1332,8 @@ export interface paths {
         /** List how far the members of a room have read */
         get: operations["listReceipts"];
         /**
-         * Say how far the caller has read a room
-         * @description `read` and `delivered` are seqs, and never go back. Sending a message says it too. The answer comes within a second, when receipts of several people are written at once.
+         * Set how far the caller has read a room
+         * @description `read` and `delivered` are seqs and never decrease. Sending a message also advances them. The response may take up to a second, because the receipts of several users are written together.
          */
         put: operations["putReceipt"];
         post?: never;
@@ -1350,12 +1350,12 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show how far such redactions are */
+        /** Show the progress of bulk redactions */
         get: operations["listRedactions"];
         put?: never;
         /**
-         * Redact everything that one person has said in a room
-         * @description It goes on by itself, also after a failover; `listRedactions` says how far it is.
+         * Redact all messages of one sender in a room
+         * @description Runs in the background and survives a failover. `listRedactions` shows the progress.
          */
         post: operations["redactAllOf"];
         delete?: never;
@@ -1372,7 +1372,7 @@ export interface paths {
             cookie?: never;
         };
         get?: never;
-        /** Change the caller's settings of a room */
+        /** Change the caller's settings for a room */
         put: operations["putRoomSettings"];
         post?: never;
         delete?: never;
@@ -1390,7 +1390,7 @@ export interface paths {
         };
         /**
          * Follow a room
-         * @description Server-Sent Events. With `after` the messages behind that seq come first; with `Last-Event-ID` the stream goes on behind that event, on any node; with neither it begins now. A stream that says where it begins needs no leader.
+         * @description Server-Sent Events. With `after`, the stream starts with the messages after that seq. With `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new events. A stream with a starting point works without a leader.
          */
         get: operations["streamRoom"];
         put?: never;
@@ -1410,7 +1410,7 @@ export interface paths {
         };
         /**
          * List the threads of a room
-         * @description Those with the newest answers first.
+         * @description Sorted by the latest reply, newest first.
          */
         get: operations["listThreads"];
         put?: never;
@@ -1430,7 +1430,7 @@ export interface paths {
         };
         /**
          * Read a thread
-         * @description The message with this seq, and its answers, oldest first.
+         * @description Returns the message with this seq and its replies, oldest first.
          */
         get: operations["getThread"];
         put?: never;
@@ -1450,8 +1450,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Say how far the caller has read a thread
-         * @description It never goes back.
+         * Set how far the caller has read a thread
+         * @description The read marker never moves backwards.
          */
         put: operations["readThread"];
         post?: never;
@@ -1471,7 +1471,7 @@ export interface paths {
         get?: never;
         /**
          * Tell the room that the caller is typing
-         * @description It lasts 6 s: say it again every 3. In rooms of up to 1000 members.
+         * @description Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.
          */
         put: operations["putTyping"];
         post?: never;
@@ -1490,7 +1490,7 @@ export interface paths {
         };
         /**
          * Search messages
-         * @description In the rooms that the caller is a member of; for root, in all. 409 on a node with `--search off`.
+         * @description Searches the caller's rooms, or all rooms for root. Returns 409 on a node with `--search off`.
          */
         get: operations["search"];
         put?: never;
@@ -1527,7 +1527,7 @@ export interface paths {
         };
         /**
          * Find the instances of a service
-         * @description An unknown service has none. A heartbeat is no change.
+         * @description An unknown service has no instances. A heartbeat does not count as a change.
          */
         get: operations["getService"];
         put?: never;
@@ -1547,7 +1547,7 @@ export interface paths {
         };
         get?: never;
         /**
-         * Register an instance, or say that it lives
+         * Register an instance, or send its heartbeat
          * @description For admins and services. Repeat the request every third of `ttl_ms`.
          */
         put: operations["putInstance"];
@@ -1568,13 +1568,13 @@ export interface paths {
         };
         /**
          * List the caller's sessions
-         * @description The oldest first; without their tokens.
+         * @description Oldest first. Tokens are not included.
          */
         get: operations["listSessions"];
         put?: never;
         /**
          * Sign in
-         * @description With a password, or with a token (JWT) of another system that the nodes know. The answer's token says who asks, on every node, until the session ends. It is not told again. A JWT that comes with a session's token lets that session last longer.
+         * @description Takes a password, or a JWT from a configured issuer. The returned token identifies the caller on every node until the session ends, and is shown only once. Sending a JWT together with a session token extends that session.
          */
         post: operations["signIn"];
         delete?: never;
@@ -1628,8 +1628,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Follow everything that concerns the caller
-         * @description Server-Sent Events of all his rooms in one order, over one connection. `Last-Event-ID` wins over `position`.
+         * Stream all events for the caller
+         * @description Server-Sent Events from all the caller's rooms, in one ordered stream. `Last-Event-ID` overrides `position`.
          */
         get: operations["streamAll"];
         put?: never;
@@ -1648,8 +1648,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Ask for everything that concerns the caller
-         * @description The same events by long poll. Ask again with the `position` of the answer.
+         * Poll for all events for the caller
+         * @description Returns the events of `/v1/stream` by long poll. Repeat with the `position` of the response.
          */
         get: operations["sync"];
         put?: never;
@@ -1671,7 +1671,7 @@ export interface paths {
         put?: never;
         /**
          * Apply several writes, all or none
-         * @description For admins and services. If all conditions hold, `then` runs, otherwise `else`. An operation is one of those with `x-quorate-in-transactions`, without a password and without a wait. If one is refused, the answer is its error, and `detail` begins with its place, such as `then[0]`. Each operation of the longer branch counts as a request.
+         * @description For admins and services. If all conditions hold, `then` runs, otherwise `else`. Only operations marked `x-quorate-in-transactions` are allowed, and they may not set a password or wait. If an operation is refused, the response is its error, and `detail` begins with its index, such as `then[0]`. Each operation of the longer branch counts as one request for the rate limit.
          */
         post: operations["transact"];
         delete?: never;
@@ -1688,8 +1688,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Count all that is unread for the caller
-         * @description In all rooms together: the number on an icon.
+         * Count the caller's unread messages
+         * @description The total over all rooms, for example for the badge on an app icon.
          */
         get: operations["getUnread"];
         put?: never;
@@ -1707,12 +1707,12 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the users, or find some */
+        /** List the users, or look them up by name or id */
         get: operations["listUsers"];
         put?: never;
         /**
          * Create a user
-         * @description For root and admins; with `--sign-up open` also for whoever sends no token, but a password. A password is hashed before anything is written.
+         * @description For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. A password is hashed before anything is written.
          */
         post: operations["createUser"];
         delete?: never;
@@ -1734,14 +1734,14 @@ export interface paths {
         post?: never;
         /**
          * Delete a user
-         * @description His memberships end; his messages stay. The last owner of a room cannot go.
+         * @description The user's memberships end, but their messages stay. A room's last owner cannot be deleted.
          */
         delete: operations["deleteUser"];
         options?: never;
         head?: never;
         /**
          * Change a user
-         * @description Only admins and root give a `role`. A user with another name is found by both.
+         * @description Only admins and root may set `role`. A renamed user can still be found by the old name.
          */
         patch: operations["updateUser"];
         trace?: never;
@@ -1754,19 +1754,19 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List by whom a user can be signed in
+         * List a user's external identities
          * @description For the user, admins and root.
          */
         get: operations["listIdentities"];
         put?: never;
         /**
-         * Let another system sign a user in
-         * @description A user sends a token of that system. Admins and root may name the issuer and the subject instead.
+         * Link an external identity to a user
+         * @description Users prove the identity with a JWT. Admins and root may give the issuer and subject instead.
          */
         post: operations["addIdentity"];
         /**
-         * Let another system sign a user in no longer
-         * @description His sessions go on.
+         * Unlink an external identity from a user
+         * @description The user's sessions stay valid.
          */
         delete: operations["removeIdentity"];
         options?: never;
@@ -1783,8 +1783,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Set a new password with a token for it
-         * @description Without signing in. All sessions of the user end.
+         * Set a new password with a reset token
+         * @description Needs no sign-in. Ends all sessions of the user.
          */
         put: operations["setPassword"];
         post?: never;
@@ -1804,8 +1804,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Let a user set a new password
-         * @description For admins and root. The token is good once, for a day, or until another is asked for.
+         * Create a password reset token
+         * @description For admins and root. The token works once. It expires after a day, or when a new one is made.
          */
         post: operations["allowPassword"];
         delete?: never;
@@ -1825,7 +1825,7 @@ export interface paths {
         put?: never;
         /**
          * Sign a user in without a password
-         * @description For admins and root: the back end of an app, which knows its users.
+         * @description For admins and root. Meant for an app's back end that authenticates its users itself.
          */
         post: operations["openSession"];
         delete?: never;
@@ -1843,7 +1843,7 @@ export interface paths {
         };
         /**
          * Send many messages, and follow the feed, over one WebSocket
-         * @description RFC 6455 over HTTP/1.1; frames are JSON objects in text frames, `x-quorate-frames` says which. Many requests may be in flight; each is answered under the `id` that the client gave it, in any order, by the same rules and with the same problems as over HTTP. A page in a browser offers the subprotocols `quorate.v1` and `bearer.TOKEN`.
+         * @description RFC 6455 over HTTP/1.1. Each frame is a JSON object in a text frame; `x-quorate-frames` lists them. Many requests may be in flight. Responses arrive in any order and carry the `id` that the client chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the subprotocols `quorate.v1` and `bearer.TOKEN`.
          */
         get: operations["openSocket"];
         put?: never;
@@ -1861,42 +1861,42 @@ export interface components {
         Acknowledge: {
             ids: components["schemas"]["DeliveryId"][];
         };
-        /** @description Who wants a lock, for how long, and how long he waits for it. */
+        /** @description A request to acquire a lock. */
         AcquireLock: {
-            /** @description Any JSON value but null, at most 4 KiB: what a holder says of himself. */
+            /** @description Information about the holder for others to read: any JSON value except null, at most 4 KiB. */
             data?: components["schemas"]["LockData"];
             mode?: components["schemas"]["LockModeAsked"];
-            /** @description A label for people, 1 to 128 bytes. */
+            /** @description A human-readable label for the holder, 1 to 128 bytes. */
             owner: components["schemas"]["LockOwner"];
-            /** @description 100 to 3,600,000, counted from the grant. */
+            /** @description How long the lock lasts after the grant unless renewed: 100 to 3,600,000 ms. */
             ttl_ms: components["schemas"]["LockTtl"];
-            /** @description 0 to 3,600,000; absent or 0: now or never. */
+            /** @description How long to wait for the lock: 0 to 3,600,000 ms. If absent or 0, the request does not wait. */
             wait_ms?: components["schemas"]["LockWait"];
         };
-        /** @description All that is unread, in all rooms together. */
+        /** @description The caller's unread counts, summed over all rooms. */
         AllUnread: {
-            /** @description Unread messages that mention the caller, in all rooms. */
+            /** @description The number of unread messages that mention the caller, including those in muted rooms. */
             mentions: number;
-            /** @description Rooms with unread messages, but for muted ones. */
+            /** @description The number of rooms with unread messages, excluding muted rooms. */
             rooms: number;
-            /** @description Unread messages in these rooms. */
+            /** @description The number of unread messages in those rooms. */
             unread: number;
         };
         AllUsers: {
-            /** @description `true`. */
+            /** @description Always `true`. */
             all: boolean;
             rev: components["schemas"]["Rev"];
         };
         /** @description Any JSON. */
         AnyValue: unknown;
         /**
-         * @description After so many failures a change becomes a dead letter.
+         * @description The number of failed deliveries after which a change becomes a dead letter.
          * @default 10
          * @example 10
          */
         AttemptsMax: number;
         /**
-         * @description An object of the caller's own: at most 16 KiB as compact JSON (64 KiB for those of a message), 64 levels deep.
+         * @description An application-defined object: at most 16 KiB as compact JSON (64 KiB on a message) and 64 levels deep.
          * @example {
          *       "topic": "greetings"
          *     }
@@ -1905,24 +1905,27 @@ export interface components {
             [key: string]: components["schemas"]["AnyValue"];
         };
         /**
-         * @description A picture: its `https://` address, or a file's id.
+         * @description A picture: an `https://` URL, or the id of an uploaded file.
          * @example https://example.org/alice.png
          */
         Avatar: string;
-        /** @description A state that a node holds for a while. Its files, one after the other, are cut into pieces. */
+        /**
+         * @description A copy of the store's state that one node holds for a limited time. Its files are concatenated and split into pieces
+         *     for download.
+         */
         Backup: {
-            /** @description Names it where its pieces are asked for. */
+            /** @description The backup's id, used to request its pieces. */
             backup: string;
             bytes: number;
             cluster_id: string;
             files: components["schemas"]["BackupFile"][];
-            /** @description The node that holds it: no other has its pieces. */
+            /** @description The id of the node that holds the backup. Only this node can serve its pieces. */
             node: number;
-            /** @description The size of each piece but the last one. */
+            /** @description The size of each piece except the last. */
             piece_bytes: number;
-            /** @description Pieces are counted from 1. */
+            /** @description The number of pieces. They are numbered from 1. */
             pieces: number;
-            /** @description Everything up to here is in it. */
+            /** @description The position up to which the backup includes all changes. */
             position: string;
             taken_at: string;
             /** @description The cluster version. */
@@ -1934,7 +1937,7 @@ export interface components {
         };
         Ban: {
             at: components["schemas"]["Time"];
-            /** @description Who has banned him. */
+            /** @description The user who issued the ban. */
             by: string;
             reason?: string;
             until?: components["schemas"]["Time"];
@@ -1947,11 +1950,11 @@ export interface components {
         Batch: {
             messages: components["schemas"]["BatchMessage"][];
         };
-        /** @description One of a batch. `sender` and `sent_at` are for imports, by root and admins. */
+        /** @description A message in a batch. Root and admins may set `sender` and `sent_at` to import messages. */
         BatchMessage: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
-            /** @description Ids of files that the sender may read. */
+            /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
@@ -1959,15 +1962,15 @@ export interface components {
             sender?: components["schemas"]["Name"];
             sent_at?: components["schemas"]["GivenTime"];
             text: components["schemas"]["Text"];
-            /** @description The message that it answers in a thread of its own. */
+            /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
             thread?: components["schemas"]["MessageSeq"];
         };
-        /** @description Somebody whom the caller has blocked. */
+        /** @description A user whom the caller has blocked. */
         Blocked: {
             at: components["schemas"]["Time"];
             user: components["schemas"]["Name"];
         };
-        /** @description The caller has blocked somebody, or no longer. */
+        /** @description The caller has blocked or unblocked a user. */
         BlockedEvent: {
             blocked: boolean;
             rev: components["schemas"]["Rev"];
@@ -1976,31 +1979,31 @@ export interface components {
         BlockedList: {
             blocked: components["schemas"]["Blocked"][];
         };
-        /** @description One change of the store, with the present content of what changed. */
+        /** @description One change to the store, with the current content of the changed object. */
         BusChange: {
             data: unknown;
-            /** @description For example `message`. Later versions may add events. */
+            /** @description The kind of change, such as `message`. Later versions may add more. */
             event: string;
-            /** @description The content no longer exists, and `data` is `{}`. */
+            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
             gone?: boolean;
             position: components["schemas"]["Position"];
-            /** @description Absent for changes outside rooms. */
+            /** @description The room of the change. Absent for changes outside rooms. */
             room?: components["schemas"]["Name"];
         };
         /**
-         * @description Why, for people: 1 to 1024 bytes without control characters.
+         * @description A human-readable reason: 1 to 1024 bytes without control characters.
          * @example the mail server is down
          */
         BusReason: string;
         Candidate: {
             data?: components["schemas"]["LockData"];
-            /** @description Counted from before the request was sent. */
+            /** @description The time until the candidate expires. Count it from just before you sent the request. */
             expires_in_ms: number;
             id: components["schemas"]["Name"];
         };
-        /** @description A change of the membership. */
+        /** @description A change to the cluster's membership. */
         Change: {
-            /** @description In words: what it waits for, how far it is, or why it failed. */
+            /** @description A description of what the change is waiting for, its progress, or why it failed. */
             detail: string;
             kind: components["schemas"]["ChangeKind"];
             node: number;
@@ -2008,7 +2011,7 @@ export interface components {
             step: components["schemas"]["ChangeStep"];
         };
         /**
-         * @description Events of changes.
+         * @description The kinds of change to include.
          * @example [
          *       "message",
          *       "record"
@@ -2019,32 +2022,35 @@ export interface components {
         ChangeKind: "add" | "replace" | "remove";
         ChangePage: {
             changes: components["schemas"]["BusChange"][];
-            /** @description More has happened already. */
+            /** @description Whether more changes are already available. */
             more: boolean;
-            /** @description The next request goes on from here. */
+            /** @description The position to pass to the next request. */
             position: components["schemas"]["Position"];
         };
         /** @enum {string} */
         ChangeStep: "contacting" | "catching_up" | "promoting" | "done" | "failed";
         /**
          * Format: quorate-client-id
-         * @description The sender's own id of a message, 1 to 128 bytes: it makes sending safe to repeat.
+         * @description An id that the sender chooses for a message, 1 to 128 bytes. It makes sending safe to repeat.
          * @example c-17
          */
         ClientId: string;
         /**
          * Format: quorate-client-url
-         * @description `http://host:port`, or `https://host:port` from cluster version 4 on
+         * @description A node's URL for clients: `http://host:port`, or `https://host:port` from cluster version 4 on.
          * @example http://127.0.0.1:7104
          */
         ClientUrl: string;
         Cluster: {
-            /** @description Changes of the membership under way, and those that have lately ended. */
+            /** @description The membership changes that are in progress or have recently ended. */
             changes: components["schemas"]["Change"][];
             cluster_id: string;
-            /** @description How many more voters may fail. Only those count that answer and are current. */
+            /**
+             * @description The number of further voter failures that the cluster can survive. Only voters that respond and are up to date
+             *     count as working.
+             */
             failures_tolerated: number;
-            /** @description Absent while no leader is known. */
+            /** @description The leader's node id. Absent while no leader is known. */
             leader?: number;
             nodes: components["schemas"]["ClusterNode"][];
             term: number;
@@ -2057,7 +2063,10 @@ export interface components {
             lag: number;
             last_log: number;
             peer_addr: string;
-            /** @description Why the node does not count for `failures_tolerated`, if it has said so: it is behind, or it is refused. */
+            /**
+             * @description The reason why this node does not count towards `failures_tolerated`, as the node reports it. For example, it is
+             *     behind or its peers refuse it.
+             */
             problem?: string;
             /** @description `voter` or `learner`. */
             role: string;
@@ -2069,7 +2078,7 @@ export interface components {
             rev: components["schemas"]["Rev"];
             value: unknown;
         };
-        /** @description The caller changed a value of `/v1/me/data`. */
+        /** @description The caller changed a value under `/v1/me/data`. */
         DataEvent: {
             key: string;
             rev: components["schemas"]["Rev"];
@@ -2082,18 +2091,18 @@ export interface components {
         DataList: {
             keys: components["schemas"]["DataKey"][];
         };
-        /** @description A change that has failed too often. */
+        /** @description A change whose delivery has failed too often and is no longer retried. */
         DeadLetter: {
             attempts: number;
             data: unknown;
-            /** @description For example `message`. Later versions may add events. */
+            /** @description The kind of change, such as `message`. Later versions may add more. */
             event: string;
-            /** @description The content no longer exists, and `data` is `{}`. */
+            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
             gone?: boolean;
             position: components["schemas"]["Position"];
-            /** @description Of the last failure. */
+            /** @description The reason for the last failure. */
             reason?: string;
-            /** @description Absent for changes outside rooms. */
+            /** @description The room of the change. Absent for changes outside rooms. */
             room?: components["schemas"]["Name"];
         };
         DeadList: {
@@ -2101,29 +2110,32 @@ export interface components {
             next_cursor?: string;
         };
         Deliveries: {
-            /** @description In order within each room. */
+            /** @description The deliveries, in order within each room. */
             deliveries: components["schemas"]["Delivery"][];
             lost?: components["schemas"]["Lost"];
         };
         /**
-         * @description The most deliveries of one answer.
+         * @description The maximum number of deliveries in one response.
          * @default 100
          * @example 100
          */
         DeliveriesMax: number;
-        /** @description A change that one member has until it acknowledges it, gives it back, or its time is over. */
+        /**
+         * @description A change that is assigned to one group member until the member acknowledges it, rejects it, or `visibility_ms` runs
+         *     out.
+         */
         Delivery: {
-            /** @description From 1. */
+            /** @description The number of this delivery attempt, starting at 1. */
             attempt: number;
             data: unknown;
-            /** @description For example `message`. Later versions may add events. */
+            /** @description The kind of change, such as `message`. Later versions may add more. */
             event: string;
-            /** @description The content no longer exists, and `data` is `{}`. */
+            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
             gone?: boolean;
-            /** @description New with each attempt. */
+            /** @description The id for `ack` and `nack`. Each attempt has a new one. */
             id: components["schemas"]["DeliveryId"];
             position: components["schemas"]["Position"];
-            /** @description Absent for changes outside rooms. */
+            /** @description The room of the change. Absent for changes outside rooms. */
             room?: components["schemas"]["Name"];
         };
         /**
@@ -2133,7 +2145,7 @@ export interface components {
         DeliveryId: string;
         /**
          * Format: quorate-device
-         * @description What a session is for: a label of 1 to 128 bytes without control characters.
+         * @description A label for a session, such as a device name: 1 to 128 bytes without control characters.
          * @example phone
          */
         Device: string;
@@ -2144,64 +2156,64 @@ export interface components {
         };
         /**
          * Format: quorate-display-name
-         * @description Up to 256 bytes without control characters.
+         * @description Text for display: up to 256 bytes without control characters.
          * @example Alice L.
          */
         DisplayName: string;
         /** @description The `edit` event of a stream. */
         Edited: {
-            /** @description When the message was last edited. */
+            /** @description The time of the message's last edit. */
             edited_at?: string;
-            /** @description Whom the message mentions now. */
+            /** @description The users that the message currently mentions. */
             mentions?: components["schemas"]["Mentions"];
-            /** @description Of this edit; the message may have been edited again since. */
+            /** @description The revision of this edit. The message may have been edited again since. */
             rev: number;
             room: string;
             seq: number;
-            /** @description The message's text when the event is delivered; absent if it was redacted since. */
+            /** @description The message's text when the event is delivered. Absent if the message has since been redacted. */
             text?: string;
         };
         Election: {
-            /** @description In the order in which they came, so the leader is first. */
+            /** @description The candidates in the order in which they entered, so the leader is first. */
             candidates: components["schemas"]["Candidate"][];
             election: components["schemas"]["Name"];
-            /** @description Absent if there is no candidate. */
+            /** @description The current leader. Absent if there is no candidate. */
             leader?: components["schemas"]["ElectionLeader"];
             rev: components["schemas"]["Rev"];
         };
-        /** @description The events of `GET /v1/elections/{election}/stream`. A property has the name of an event, and the schema of its `data`. */
+        /** @description The events of `GET /v1/elections/{election}/stream`. Each property is named after an event and describes its `data`. */
         ElectionEvents: {
             election: components["schemas"]["Election"];
         };
         ElectionLeader: {
             data?: components["schemas"]["LockData"];
             id: components["schemas"]["Name"];
-            /** @description For `If-Lock`. Each new leader has a larger one. */
+            /** @description The fencing token, for use in `If-Lock`. Each new leader gets a larger one. */
             token: components["schemas"]["Token"];
         };
         /**
          * Format: quorate-email
-         * @description Up to 254 bytes: something on both sides of an `@`, without white space.
+         * @description An email address: up to 254 bytes, with text on both sides of an `@` and no white space.
          * @example alice@example.org
          */
         Email: string;
         ExcerptPart: {
-            /** @description It is what was searched for. */
+            /** @description Whether this part matches the query. */
             match: boolean;
             /** @description Plain text, never markup. */
             text: string;
         };
-        /** @description Something that concerns the caller. */
+        /** @description An event in the caller's feed. */
         FeedEvent: {
             data: unknown;
-            /** @description For example `message`. */
+            /** @description The kind of event, such as `message`. */
             event: string;
-            /** @description Whoever has seen it goes on here. */
+            /** @description The position from which to resume after this event. */
             position: string;
         };
         /**
-         * @description The events of `GET /v1/stream`, of `GET /v1/sync`, and of a socket that follows. A property has the name of an event,
-         *     and the schema of its `data`.
+         * @description The events of `GET /v1/stream`, `GET /v1/sync`, and a WebSocket after `follow`. Each property is named after an
+         *     event and describes its `data`.
          */
         FeedEvents: {
             blocked: components["schemas"]["BlockedEvent"];
@@ -2225,83 +2237,83 @@ export interface components {
             typing: components["schemas"]["TypingEvent"];
             user: components["schemas"]["UserEvent"];
         };
-        /** @description The position is no longer kept: begin again with the overview. */
+        /** @description The feed's position has expired. Load the overview again and follow from its position. */
         FeedExpired: {
             oldest: string;
             rev: components["schemas"]["Rev"];
         };
-        /** @description Up to which change the reader has been told. */
+        /** @description The revision up to which the feed's events have been delivered. */
         FeedPlace: {
             rev: components["schemas"]["Rev"];
         };
-        /** @description An upload. It never changes. */
+        /** @description An uploaded file. It never changes. */
         File: {
             bytes: number;
-            /** @description SHA-256 of the bytes, in lower-case hex. */
+            /** @description The SHA-256 of the content, in lower-case hexadecimal. */
             digest: string;
             height?: number;
             id: components["schemas"]["FileId"];
             name?: string;
-            /** @description The media type, as the node tells it from the first bytes. */
+            /** @description The media type, which the node detects from the first bytes. */
             type: string;
-            /** @description Of a picture as it is shown, in pixels. */
+            /** @description The displayed width in pixels, if the file is a picture. */
             width?: number;
         };
         /**
-         * @description What an upload was given as its `id`.
+         * @description The `id` of an uploaded file.
          * @example 3f2a9c0b7d4e41f68a5b6c7d8e9f0a1b
          */
         FileId: string;
-        /** @description Whoever has it may read the file for some minutes, without a token. */
+        /** @description A link that lets anyone read the file for a few minutes, without a token. */
         FileLink: {
             expires_at: components["schemas"]["Time"];
-            /** @description A path with a query, good on every node. */
+            /** @description A path with a query string, valid on every node. */
             url: string;
         };
-        /** @description Follows everything that concerns the caller, as `GET /v1/stream` does. Another one takes the place of the first. */
+        /** @description Subscribes to the caller's feed, like `GET /v1/stream`. A later `follow` replaces the earlier one. */
         Follow: {
             id: components["schemas"]["FrameId"];
-            /** @description Behind it; from now on without it. */
+            /** @description The position after which events start. If absent, only new events are sent. */
             position?: components["schemas"]["Position"];
-            /** @description Up to 500 users whose `presence` events are to come too. */
+            /** @description Up to 500 users whose `presence` events to include. */
             presence?: components["schemas"]["Name"][];
             type: components["schemas"]["FollowType"];
         };
         /** @enum {string} */
         FollowType: "follow";
         /**
-         * @description The client's own id of a frame, 1 to 128 visible ASCII characters: it comes back with the answer.
+         * @description An id that the client chooses for a frame, 1 to 128 visible ASCII characters. The response has the same id.
          * @example 17
          */
         FrameId: string;
         /**
-         * @description As the header `Idempotency-Key`: 1 to 128 visible ASCII characters.
+         * @description An idempotency key, as in the `Idempotency-Key` header: 1 to 128 visible ASCII characters.
          * @example order-17
          */
         FrameKey: string;
         /**
          * Format: quorate-time
-         * @description A time since 1970 as RFC 3339 writes it, with any offset.
+         * @description A time in RFC 3339 format, with any offset, not before 1970.
          * @example 2026-01-31T12:00:00Z
          */
         GivenTime: string;
-        /** @description How far a group or a hook has come. */
+        /** @description The progress of a consumer group or hook. */
         Group: {
             acked: number;
             attempts_max: components["schemas"]["AttemptsMax"];
-            /** @description Revisions of the store after `position`. */
+            /** @description The number of store revisions after `position`. */
             behind: number;
-            /** @description Dead letters that are kept. */
+            /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
             delivered: number;
-            /** @description Dead letters that were dropped because there were too many. */
+            /** @description The number of dead letters that were discarded because there were too many. */
             dropped: number;
             events?: string[];
             group: components["schemas"]["Name"];
-            /** @description The last changes that were no longer kept when their turn came. */
+            /** @description The most recent range of changes that expired before they could be delivered. */
             lost?: components["schemas"]["Lost"];
             pending: number;
-            /** @description All changes up to here are done. */
+            /** @description The position up to which all changes have been processed. */
             position: components["schemas"]["Position"];
             redelivered: number;
             rev: components["schemas"]["Rev"];
@@ -2313,51 +2325,57 @@ export interface components {
             next_cursor?: string;
         };
         /**
-         * @description Milliseconds after which a candidate or an instance is removed, unless it repeats the request.
+         * @description Milliseconds after which a candidate or an instance is removed, unless the request is repeated.
          * @example 10000
          */
         HeartbeatTtl: number;
         /** @description A lock that the caller holds. */
         HeldLock: {
-            /** @description Counted from before the request was sent; 0: it may be lost already. */
+            /**
+             * @description The time until the lock expires. Count it from just before you sent the request. If 0, the lock may already be
+             *     lost.
+             */
             expires_in_ms: number;
             lock: string;
             mode: components["schemas"]["LockMode"];
             owner: string;
-            /** @description The fencing token: it grows with every grant. */
+            /** @description The fencing token, which increases with every grant. */
             token: number;
         };
-        /** @description The first frame of a node. */
+        /** @description The first frame that a node sends on a connection. */
         Hello: {
-            /** @description Bytes of a frame. */
+            /** @description The maximum size of a frame in bytes. */
             frame_bytes_max: number;
-            /** @description Requests at work on this socket. With so many the node reads no further until one is answered. */
+            /**
+             * @description The maximum number of requests in flight on this socket. At the limit, the node stops reading until it has
+             *     answered one.
+             */
             in_flight_max: number;
-            /** @description The leader as this node knows it. */
+            /** @description The id of the leader, if this node knows it. */
             leader?: number;
             node: number;
-            /** @description The node pings after so long a silence, and gives the socket up after another. */
+            /** @description The silence after which the node sends a ping. It closes the socket if the silence lasts for another interval. */
             ping_interval_ms: number;
             term: number;
         };
-        /** @description How far a group or a hook has come. */
+        /** @description The progress of a consumer group or hook. */
         Hook: {
             acked: number;
-            /** @description Revisions of the store after `position`. */
+            /** @description The number of store revisions after `position`. */
             behind: number;
-            /** @description Dead letters that are kept. */
+            /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
             delivered: number;
-            /** @description Dead letters that were dropped because there were too many. */
+            /** @description The number of dead letters that were discarded because there were too many. */
             dropped: number;
             events?: string[];
             hook: components["schemas"]["Name"];
-            /** @description The last changes that were no longer kept when their turn came. */
+            /** @description The most recent range of changes that expired before they could be delivered. */
             lost?: components["schemas"]["Lost"];
-            /** @description Why nothing is sent. `PUT` resumes the hook. */
+            /** @description The reason why the hook is paused, if it is. `PUT` resumes it. */
             paused?: string;
             pending: number;
-            /** @description All changes up to here are done. */
+            /** @description The position up to which all changes have been processed. */
             position: components["schemas"]["Position"];
             redelivered: number;
             rev: components["schemas"]["Rev"];
@@ -2369,7 +2387,7 @@ export interface components {
             event: string;
             /** @description The position of the change. */
             id: components["schemas"]["Position"];
-            /** @description Of the last failure. */
+            /** @description The reason for the last failure. */
             reason?: string;
             state: components["schemas"]["HookDeliveryState"];
         };
@@ -2384,41 +2402,41 @@ export interface components {
             next_cursor?: string;
         };
         /**
-         * @description An `http://` or `https://` address that is public, or that the nodes allow.
+         * @description An `http://` or `https://` URL. Its host must be public, or allowed by the nodes' settings.
          * @example https://crm.example.com/chat
          */
         HookUrl: string;
-        /** @description The answer to `PUT`. */
+        /** @description A hook and its signing secret, as returned by `PUT`. */
         HookWithSecret: {
             acked: number;
-            /** @description Revisions of the store after `position`. */
+            /** @description The number of store revisions after `position`. */
             behind: number;
-            /** @description Dead letters that are kept. */
+            /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
             delivered: number;
-            /** @description Dead letters that were dropped because there were too many. */
+            /** @description The number of dead letters that were discarded because there were too many. */
             dropped: number;
             events?: string[];
             hook: components["schemas"]["Name"];
-            /** @description The last changes that were no longer kept when their turn came. */
+            /** @description The most recent range of changes that expired before they could be delivered. */
             lost?: components["schemas"]["Lost"];
-            /** @description Why nothing is sent. `PUT` resumes the hook. */
+            /** @description The reason why the hook is paused, if it is. `PUT` resumes it. */
             paused?: string;
             pending: number;
-            /** @description All changes up to here are done. */
+            /** @description The position up to which all changes have been processed. */
             position: components["schemas"]["Position"];
             redelivered: number;
             rev: components["schemas"]["Rev"];
             room?: components["schemas"]["Name"];
-            /** @description `whsec_` and the key in base64, as Standard Webhooks writes it. */
+            /** @description The signing secret in the Standard Webhooks format: `whsec_` followed by the key in base64. */
             secret: string;
             url: string;
         };
-        /** @description Who a user is to another system. */
+        /** @description A user's identity in another sign-in system. */
         Identity: {
-            /** @description The claim `iss` of its tokens. */
+            /** @description The `iss` claim of the system's tokens. */
             issuer: components["schemas"]["Issuer"];
-            /** @description The claim `sub`. */
+            /** @description The `sub` claim, which identifies the user in that system. */
             subject: components["schemas"]["Subject"];
         };
         IdentityList: {
@@ -2429,17 +2447,17 @@ export interface components {
         };
         Incoming: {
             name: components["schemas"]["Name"];
-            /** @description Absent if the user was deleted. */
+            /** @description The member in whose name messages are posted. Absent if that user was deleted. */
             sender?: components["schemas"]["Name"];
         };
         IncomingList: {
             incoming: components["schemas"]["Incoming"][];
         };
-        /** @description A new incoming hook. Its URL is shown only this once. */
+        /** @description A new incoming hook with its URL, which is not shown again. */
         IncomingWithUrl: {
             name: components["schemas"]["Name"];
             sender: components["schemas"]["Name"];
-            /** @description Whoever knows it can post to the room. */
+            /** @description The secret URL. Anyone who knows it can post to the room. */
             url: string;
         };
         Instance: {
@@ -2450,26 +2468,26 @@ export interface components {
             rev: components["schemas"]["Rev"];
         };
         /**
-         * @description `host:port`
+         * @description The address of a service instance: `host:port`.
          * @example 10.0.0.5:8080
          */
         InstanceAddress: string;
         /**
-         * @description What an instance says of itself. All but `critical` are healthy.
+         * @description The health that an instance reports. `passing` and `warning` count as healthy.
          * @enum {string}
          */
         InstanceHealth: "passing" | "warning" | "critical";
-        /** @description A room that the caller may come into. */
+        /** @description A room to which the caller is invited. */
         Invitation: {
             at: components["schemas"]["Time"];
-            /** @description Who has invited him. */
+            /** @description The user who sent the invitation. */
             by: string;
             kind: components["schemas"]["RoomKind"];
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
         };
         InvitationEvent: {
-            /** @description `false`: the caller may not join any more. */
+            /** @description Whether the caller is invited. `false` means that the invitation has ended. */
             invited: boolean;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
@@ -2477,7 +2495,7 @@ export interface components {
         InvitationList: {
             invitations: components["schemas"]["Invitation"][];
         };
-        /** @description Somebody who may come into a room. */
+        /** @description A user who is invited to a room. */
         Invited: {
             at: components["schemas"]["Time"];
             by: string;
@@ -2487,20 +2505,20 @@ export interface components {
             invited: components["schemas"]["Invited"][];
         };
         /**
-         * @description A system that signs users in, as its tokens say it in `iss`.
+         * @description A system that signs users in, as named by the `iss` claim of its tokens.
          * @example https://login.example.org
          */
         Issuer: string;
-        /** @description Who may become a member of a room. */
+        /** @description The rule for who may join a room. */
         Join: "open" | "invite";
         /**
-         * @description A JSON Web Token (RFC 7519) of a system that the nodes know.
+         * @description A JSON Web Token (RFC 7519) from an issuer that the nodes are configured to trust.
          * @example eyJhbGciOiJIUzI1NiJ9.e30.c2ln
          */
         Jwt: string;
-        /** @description Whoever signs in by another system. It may gain fields: begin with [`JwtSession::new`]. */
+        /** @description A request to sign in with a JSON Web Token. It may gain fields, so create it with [`JwtSession::new`]. */
         JwtSession: {
-            /** @description What the session is for, in words. */
+            /** @description A label for the session, such as the name of the device. */
             device?: components["schemas"]["Device"];
             jwt: components["schemas"]["Jwt"];
         };
@@ -2510,35 +2528,35 @@ export interface components {
          * @example text
          */
         Kind: string;
-        /** @description A lock as everybody sees it. */
+        /** @description The holders and waiters of a lock. */
         Lock: {
-            /** @description The last time that it was broken. */
+            /** @description The most recent forced release of the lock. */
             broken?: components["schemas"]["LockBroken"];
             /**
-             * @description How many hold it, shown or not.
+             * @description The total number of holders, including those not listed in `holders`.
              * @default 0
              */
             holder_count: number;
-            /** @description The exclusive holder, or the first hundred of those who share it. */
+            /** @description The exclusive holder, or the first 100 shared holders. */
             holders: components["schemas"]["LockHolder"][];
             last_token: number;
             lock: string;
-            /** @description How it is held; `exclusive` if it is free. */
+            /** @description The mode in which the lock is held, or `exclusive` if it is free. */
             mode: components["schemas"]["LockMode"];
-            /** @description First come, first served; the first hundred of them. */
+            /** @description The first 100 waiters, in the order in which they will get the lock. */
             queue: components["schemas"]["LockWaiter"][];
             rev: number;
-            /** @description How many wait, shown or not. */
+            /** @description The total number of waiters, including those not listed in `queue`. */
             waiters: number;
         };
-        /** @description Somebody ended all holders of a lock. */
+        /** @description A record of who forcibly released a lock, and why. */
         LockBroken: {
             at: components["schemas"]["Time"];
             by: components["schemas"]["Name"];
             reason: string;
         };
         /**
-         * @description Any JSON but null, at most 4 KiB as compact JSON, 64 levels deep.
+         * @description Any JSON value except null, at most 4 KiB as compact JSON and 64 levels deep.
          * @example {
          *       "host": "a.example.org"
          *     }
@@ -2546,7 +2564,7 @@ export interface components {
         LockData: boolean | number | string | components["schemas"]["AnyValue"][] | {
             [key: string]: components["schemas"]["AnyValue"];
         };
-        /** @description The events of `GET /v1/locks/{lock}/stream`. A property has the name of an event, and the schema of its `data`. */
+        /** @description The events of `GET /v1/locks/{lock}/stream`. Each property is named after an event and describes its `data`. */
         LockEvents: {
             lock: components["schemas"]["Lock"];
         };
@@ -2560,17 +2578,17 @@ export interface components {
             locks: components["schemas"]["Lock"][];
             next_cursor?: string;
         };
-        /** @description How a lock is taken. */
+        /** @description Whether a lock has one holder or can have several. */
         LockMode: "exclusive" | "shared";
         /**
-         * @description How a lock is taken: alone, or together with others who share it.
+         * @description The mode in which to acquire a lock: alone, or together with other shared holders.
          * @default exclusive
          * @enum {string}
          */
         LockModeAsked: "exclusive" | "shared";
         /**
          * Format: quorate-owner
-         * @description Who wants a lock: a label for people, 1 to 128 bytes without control characters.
+         * @description A human-readable label for a lock's holder: 1 to 128 bytes without control characters.
          * @example worker-7
          */
         LockOwner: string;
@@ -2580,7 +2598,7 @@ export interface components {
          */
         LockTtl: number;
         /**
-         * @description Milliseconds to wait for a lock; 0: now or never.
+         * @description Milliseconds to wait for a lock. With 0, the request does not wait.
          * @default 0
          * @example 30000
          */
@@ -2591,19 +2609,19 @@ export interface components {
             owner: string;
             waiting_ms: number;
         };
-        /** @description The changes between these positions are no longer kept, and were not delivered. */
+        /** @description A range of changes that expired from the store before they were delivered. */
         Lost: {
             from: components["schemas"]["Position"];
             to: components["schemas"]["Position"];
         };
-        /** @description Who asks. */
+        /** @description The identity of the caller. */
         Me: {
-            /** @description 0 for the administrator. */
+            /** @description The user's id, or 0 for root. */
             id: number;
             role: components["schemas"]["UserRole"];
-            /** @description The number of the session that the request is made with. */
+            /** @description The id of the session that made the request. */
             session?: number;
-            /** @description `root` for the administrator, whose role is `admin`. */
+            /** @description The user's name, or `root` for the built-in administrator, whose role is `admin`. */
             user: string;
         };
         Member: {
@@ -2613,32 +2631,32 @@ export interface components {
             role: components["schemas"]["Role"];
             user: components["schemas"]["Name"];
         };
-        /** @description Somebody joined, left, has another role or another name, or was banned. */
+        /** @description A user joined or left the room, changed role or name, or was banned or unbanned. */
         MemberEvent: {
-            /** @description `false`: a ban was lifted. */
+            /** @description `true` if the user was banned, or `false` if a ban was lifted. */
             banned?: boolean;
             rev: components["schemas"]["Rev"];
-            /** @description Absent: the user is no member now. */
+            /** @description The user's role. Absent if the user is not a member. */
             role?: components["schemas"]["Role"];
             room: components["schemas"]["Name"];
-            /** @description The room, if it is the caller who joined. Only in a feed. */
+            /** @description The room's summary, if the caller is the user who joined. Only in a feed. */
             summary?: components["schemas"]["Summary"];
             user: components["schemas"]["Name"];
-            /** @description The name until now. */
+            /** @description The user's previous name, after a rename. */
             was?: components["schemas"]["Name"];
         };
         MemberList: {
             members: components["schemas"]["Member"][];
             next_cursor?: string;
         };
-        /** @description How far a member has read. */
+        /** @description The seqs up to which a member has received and read a room's messages. */
         MemberReceipt: {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
             user: components["schemas"]["Name"];
         };
         /**
-         * @description Names of members, or `"room"` for everybody in it.
+         * @description The names of the mentioned members, or `"room"` to mention everyone in the room.
          * @example [
          *       "ada"
          *     ]
@@ -2647,7 +2665,10 @@ export interface components {
         Message: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
-            /** @description How many messages of the room count as unread, up to this one; absent where it is 0. */
+            /**
+             * @description The running total of the room's messages that count towards unread counts, up to and including this one. Absent
+             *     if 0.
+             */
             count?: number;
             edited_at?: components["schemas"]["Time"];
             files?: components["schemas"]["File"][];
@@ -2658,17 +2679,20 @@ export interface components {
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
             sender: components["schemas"]["Name"];
-            /** @description Stays when the sender is renamed; 0 for root. Absent only while nodes of an older release are there. */
+            /**
+             * @description The sender's user id, which survives renames; 0 for root. It can be absent while the cluster still has nodes of
+             *     an older release.
+             */
             sender_id?: number;
             sent_at: components["schemas"]["Time"];
             seq: components["schemas"]["Seq"];
             text?: components["schemas"]["Text"];
-            /** @description The message that it answers in a thread of its own. */
+            /** @description The seq of the thread's root message, if this message is a reply in a thread. */
             thread?: components["schemas"]["MessageSeq"];
         };
-        /** @description Another text for a message. It may gain fields: begin with [`Edit::new`]. */
+        /** @description The new text and mentions of a message. It may gain fields, so create it with [`Edit::new`]. */
         MessageEdit: {
-            /** @description Without it, the message mentions whom it did; with an empty list nobody. */
+            /** @description The new mentions. If absent, they stay unchanged. An empty list removes them. */
             mentions?: components["schemas"]["Mentions"];
             text: components["schemas"]["Text"];
         };
@@ -2681,33 +2705,33 @@ export interface components {
         };
         /** @description An earlier text of a message. */
         MessageRevision: {
-            /** @description When it was sent, or edited to be this. */
+            /** @description The time of the send or edit that wrote this text. */
             at: string;
-            /** @description The change that brought the text. */
+            /** @description The store revision at which this text was written. */
             rev: number;
             text: string;
         };
         /**
-         * @description A number of a message that there is to be.
+         * @description The sequence number of a message in its room, starting at 1.
          * @example 3
          */
         MessageSeq: number;
-        /** @description What has become of a message. */
+        /** @description The delivery and read status of a message. */
         MessageStatus: {
-            /** @description How many of them have it on a device. */
+            /** @description The number of those members who have received the message on a device. */
             delivered: number;
-            /** @description Members beside the sender. */
+            /** @description The number of members other than the sender. */
             members: number;
-            /** @description How many of them have read it. */
+            /** @description The number of those members who have read the message. */
             read: number;
-            /** @description `read` or `delivered` once that is so for all other members, else `committed`. */
+            /** @description `read` or `delivered` once that is true for all other members, and otherwise `committed`. */
             status: string;
         };
-        /** @description Gives deliveries back, together with the later ones of their rooms. */
+        /** @description Rejects deliveries so that they are delivered again, together with the later deliveries from the same rooms. */
         Nack: {
             delay_ms?: components["schemas"]["NackDelay"];
             ids: components["schemas"]["DeliveryId"][];
-            /** @description Shown with the dead letter. */
+            /** @description The reason for the failure, shown if the change becomes a dead letter. */
             reason?: components["schemas"]["BusReason"];
         };
         /**
@@ -2718,50 +2742,53 @@ export interface components {
         NackDelay: number;
         /**
          * Format: quorate-name
-         * @description A name: 1 to 128 bytes of UTF-8 in normalization form C, without white space, control characters and `/`.
+         * @description A name: 1 to 128 bytes of UTF-8 in normalization form C, without white space, control characters or `/`.
          * @example alice
          */
         Name: string;
-        /** @description For how long somebody is banned, and why. It may gain fields: begin with the default. */
+        /** @description The duration and reason of a ban. It may gain fields, so start from the default value. */
         NewBan: {
-            /** @description The user reads it too. */
+            /** @description The reason for the ban, which the banned user can read too. */
             reason?: components["schemas"]["Title"];
-            /** @description For ever without it. */
+            /** @description The time at which the ban ends. If absent, the ban is permanent. */
             until?: components["schemas"]["GivenTime"];
         };
         NewData: {
-            /** @description Any JSON but null. */
+            /** @description Any JSON value except null. */
             value: unknown;
         };
-        /** @description A user proves with a token who he is there; an admin may just say it. */
+        /**
+         * @description An identity to link to a user. Users prove it with a JSON Web Token; admins may give the issuer and subject
+         *     directly.
+         */
         NewIdentity: components["schemas"]["Identity"] | components["schemas"]["IdentityProof"];
         NewIncoming: {
             name: components["schemas"]["Name"];
-            /** @description The member from whom the messages come. Absent: the caller. Only admins may name another. */
+            /** @description The member in whose name messages are posted. Defaults to the caller. Only admins may name someone else. */
             sender?: components["schemas"]["Name"];
         };
         NewLeader: {
             leader: number;
         };
-        /** @description A message to send, with all that it may have. It may gain fields: begin with [`Post::new`]. */
+        /** @description A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`]. */
         NewMessage: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
-            /** @description Ids of files that the sender may read. */
+            /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
             text: components["schemas"]["Text"];
-            /** @description The message that it answers in a thread of its own. */
+            /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
             thread?: components["schemas"]["MessageSeq"];
         };
-        /** @description A node to add, or to put in the place of another. */
+        /** @description A node to add to the cluster, optionally replacing another. */
         NewNode: {
-            /** @description `http://host:port`, or `https://host:port` from cluster version 4 on */
+            /** @description The node's URL for clients: `http://host:port`, or `https://host:port` from cluster version 4 on. */
             client_url: components["schemas"]["ClientUrl"];
             id: components["schemas"]["NodeId"];
-            /** @description `host:port` */
+            /** @description The node's address for other nodes: `host:port`. */
             peer_addr: components["schemas"]["PeerAddr"];
             replaces?: components["schemas"]["NodeId"];
         };
@@ -2769,18 +2796,21 @@ export interface components {
             password: components["schemas"]["Password"];
             token: string;
         };
-        /** @description What the caller says of himself. It may gain fields: begin with the default. */
+        /** @description The presence that the caller sets. It may gain fields, so start from the default value. */
         NewPresence: {
             state: components["schemas"]["PresenceState"];
-            /** @description Such as `in a meeting`. */
+            /** @description A status text, such as `in a meeting`. */
             status?: components["schemas"]["DisplayName"];
         };
-        /** @description Everything that one person has said in a room. Give one of `sender` and `sender_id`; begin with the default. */
+        /**
+         * @description A request to redact one user's messages in a room. Set either `sender` or `sender_id`. It may gain fields, so start
+         *     from the default value.
+         */
         NewRedactions: {
             after?: components["schemas"]["Seq"];
             before?: components["schemas"]["Seq"];
             sender?: components["schemas"]["Name"];
-            /** @description Also of a user who is gone. */
+            /** @description The sender's user id, which also works for a deleted user. */
             sender_id?: number;
         };
         NewReport: {
@@ -2793,9 +2823,9 @@ export interface components {
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
         };
-        /** @description Whoever signs in. */
+        /** @description A request to sign in with a password. */
         NewSession: {
-            /** @description What the session is for, in words. */
+            /** @description A label for the session, such as the name of the device. */
             device?: components["schemas"]["Device"];
             password: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
@@ -2807,17 +2837,17 @@ export interface components {
             password?: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
         };
-        /** @description What a member asks for. */
+        /** @description A request for the next deliveries of a consumer group. */
         Next: {
             max?: components["schemas"]["DeliveriesMax"];
             wait_ms?: components["schemas"]["PollWait"];
         };
         NodeHash: {
-            /** @description Its hash is not the one that most nodes have. */
+            /** @description Whether this node's hash differs from the one that most nodes have. */
             differs: boolean;
-            /** @description Why there is no hash. */
+            /** @description The reason why the node returned no hash. */
             error?: string;
-            /** @description 32 hexadecimal digits. */
+            /** @description The hash of the node's state, as 32 hexadecimal digits. */
             hash?: string;
             id: number;
         };
@@ -2826,40 +2856,40 @@ export interface components {
          * @example 4
          */
         NodeId: number;
-        /** @description A body without a field, and an answer that has nothing to say yet. */
+        /** @description An empty JSON object. */
         Nothing: Record<string, never>;
         /**
-         * @description Which messages notify. `mentions` includes all messages of direct rooms.
+         * @description The messages that trigger a notification. `mentions` also includes all messages in direct rooms.
          * @enum {string}
          */
         NotificationLevel: "all" | "mentions" | "nothing";
-        /** @description For all devices of a user. */
+        /** @description The notification settings for all of a user's devices. */
         NotificationSettings: {
             level: components["schemas"]["NotificationLevel"];
             quiet_hours?: components["schemas"]["QuietHours"];
         };
-        /** @description What an admin says of a session that he opens for somebody. */
+        /** @description The settings of a session that an admin opens for a user. */
         OpenSession: {
             device?: components["schemas"]["Device"];
-            /** @description How long it lasts; as for everybody if it is absent. */
+            /** @description The session's lifetime. If absent, the usual session lifetime applies. */
             ttl_ms?: components["schemas"]["SessionTtl"];
         };
         Overview: {
-            /** @description Rooms that the caller may come into: on the first page. */
+            /** @description The caller's pending invitations. Only on the first page. */
             invitations?: components["schemas"]["Invitation"][];
             next_cursor?: string;
-            /** @description The feed goes on from here. */
+            /** @description The position from which to follow the feed to keep this overview up to date. */
             position: string;
-            /** @description The most recently active first. */
+            /** @description The caller's rooms, most recently active first. */
             rooms: components["schemas"]["Summary"][];
         };
         /**
          * Format: quorate-password
-         * @description 1 to 1024 bytes. It is hashed before anything is written, and never given again.
+         * @description A password of 1 to 1024 bytes. It is hashed before it is stored, and is never returned.
          * @example correct horse battery staple
          */
         Password: string;
-        /** @description With this the user sets a new password. */
+        /** @description A one-time token with which a user can set a new password. */
         PasswordToken: {
             expires_at: components["schemas"]["Time"];
             token: string;
@@ -2867,7 +2897,7 @@ export interface components {
         };
         /**
          * Format: quorate-peer-addr
-         * @description `host:port`
+         * @description A node's address for other nodes: `host:port`.
          * @example 127.0.0.1:7204
          */
         PeerAddr: string;
@@ -2883,19 +2913,19 @@ export interface components {
             seq: components["schemas"]["MessageSeq"];
         };
         PinList: {
-            /** @description The oldest message first. */
+            /** @description The pinned messages, oldest message first. */
             pins: components["schemas"]["Pin"][];
         };
         /** @enum {string} */
         PingType: "ping";
         /**
-         * @description Milliseconds to wait if there is nothing yet.
+         * @description Milliseconds to wait if no change is available yet.
          * @default 0
          * @example 0
          */
         PollWait: number;
         /**
-         * @description The state that somebody has seen.
+         * @description An opaque marker for a point in the store's history, from which a reader can resume.
          * @example 1.1.907
          */
         Position: string;
@@ -2912,14 +2942,14 @@ export interface components {
             presence: components["schemas"]["Presence"][];
         };
         PresenceState: "offline" | "online" | "away";
-        /** @description As it goes out. */
+        /** @description The body of an error response (RFC 9457). */
         Problem: {
             /** @enum {string} */
             code: "already_exists" | "bad_request" | "banned" | "commit_unknown" | "conflict" | "disk_full" | "forbidden" | "idempotency_mismatch" | "internal" | "invalid" | "lock_held" | "lock_lost" | "method_not_allowed" | "no_leader" | "not_a_member" | "not_found" | "not_ready" | "overloaded" | "position_expired" | "precondition_failed" | "range_not_satisfiable" | "rate_limited" | "shutting_down" | "too_large" | "unauthenticated" | "unsupported_media_type";
             detail: string;
             holders?: components["schemas"]["LockHolder"][];
             oldest?: string;
-            /** @description `not_applied` or `unknown`. */
+            /** @description Whether the request took effect: `not_applied` or `unknown`. */
             outcome: string;
             queue?: components["schemas"]["LockWaiter"][];
             request_id: string;
@@ -2935,46 +2965,52 @@ export interface components {
             rev: components["schemas"]["Rev"];
             /** @description The device is removed when this session ends. */
             session?: components["schemas"]["Rev"];
-            /** @description The web hook, or the endpoint of the subscription. */
+            /** @description The URL of the web hook, or the endpoint of the Web Push subscription. */
             url: string;
         };
         PushKey: {
-            /** @description In base64url: the `applicationServerKey` of a browser's subscription. */
+            /** @description The key in base64url, to use as `applicationServerKey` in a browser's subscription. */
             public_key: string;
         };
-        /** @description Where a device is reached: one of the two. */
+        /** @description The destination of a device's notifications. Set either `url` or `web_push`. */
         PushTarget: {
-            /** @description A web hook, which gets each notification as JSON in a POST. */
+            /** @description The URL of a web hook, to which each notification is posted as JSON. */
             url?: string;
             web_push?: components["schemas"]["WebPush"];
         };
         PutCandidate: {
-            /** @description For others to see, such as the candidate's address. */
+            /** @description Data for others to read, such as the candidate's address. */
             data?: components["schemas"]["LockData"];
             ttl_ms: components["schemas"]["HeartbeatTtl"];
         };
-        /** @description The settings of a group. They replace the earlier ones as a whole. */
+        /** @description The settings of a consumer group. They replace all earlier settings. */
         PutGroup: {
             attempts_max?: components["schemas"]["AttemptsMax"];
-            /** @description Only these events. */
+            /** @description If set, only these events are delivered. */
             events?: components["schemas"]["ChangeEvents"];
-            /** @description Moves an existing group and drops what is pending. Absent: a new group begins now, and an existing one stays. */
+            /**
+             * @description The position to move the group to, which discards its pending changes. If absent, a new group starts now and an
+             *     existing group keeps its position.
+             */
             position?: components["schemas"]["StartPosition"];
-            /** @description Only the changes of this room. */
+            /** @description If set, only changes in this room are delivered. */
             room?: components["schemas"]["Name"];
             visibility_ms?: components["schemas"]["Visibility"];
         };
         PutHook: {
-            /** @description Only these events. */
+            /** @description If set, only these events are sent. */
             events?: components["schemas"]["ChangeEvents"];
-            /** @description Only the changes of this room. An owner must name one. */
+            /**
+             * @description If set, only changes in this room are sent. Required if the caller is only a room owner, not an admin or
+             *     service.
+             */
             room?: components["schemas"]["Name"];
             url: components["schemas"]["HookUrl"];
         };
         PutInstance: {
             address: components["schemas"]["InstanceAddress"];
             attributes?: components["schemas"]["Attributes"];
-            /** @description Absent: `passing`. */
+            /** @description The instance's health. Defaults to `passing`. */
             health?: components["schemas"]["InstanceHealth"];
             ttl_ms: components["schemas"]["HeartbeatTtl"];
         };
@@ -2982,32 +3018,32 @@ export interface components {
             role?: components["schemas"]["Role"];
         };
         PutRecord: {
-            /** @description Absent: the record stays until it is deleted. */
+            /** @description The time after which the record is deleted. If absent, it never expires. */
             ttl_ms?: components["schemas"]["RecordTtl"];
-            /** @description Any JSON of up to 64 KiB. */
+            /** @description Any JSON value of up to 64 KiB. */
             value: components["schemas"]["AnyValue"];
         };
-        /** @description A part of each day without notifications. It may pass midnight. */
+        /** @description A daily period without notifications. It may span midnight. */
         QuietHours: {
-            /** @description Such as `22:00`. */
+            /** @description The start time, such as `22:00`. */
             from: string;
-            /** @description Such as `Europe/Berlin`. */
+            /** @description The time zone, such as `Europe/Berlin`. */
             time_zone: string;
-            /** @description Such as `07:00`. */
+            /** @description The end time, such as `07:00`. */
             to: string;
         };
-        /** @description A reaction to a message, with how many have it. */
+        /** @description A reaction to a message, and the number of users who reacted with it. */
         Reaction: {
             count: number;
             key: components["schemas"]["ReactionKey"];
-            /** @description The caller's is among them. */
+            /** @description Whether the caller is one of those users. */
             mine: boolean;
         };
         ReactionEvent: {
-            /** @description How many users react with this key now. */
+            /** @description The number of users who currently have this reaction. */
             count: number;
             key: string;
-            /** @description `true`: the user took the reaction back. */
+            /** @description `true` if the user removed the reaction. */
             removed?: boolean;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
@@ -3022,34 +3058,34 @@ export interface components {
         ReactionKey: string;
         ReactionList: {
             next_cursor?: string;
-            /** @description All of the message. */
+            /** @description All reactions to the message. */
             reactions: components["schemas"]["Reaction"][];
-            /** @description One page of those who have reacted. */
+            /** @description One page of the users who reacted. */
             users: components["schemas"]["Reactor"][];
         };
-        /** @description Somebody who has reacted. */
+        /** @description A user and their reactions to a message. */
         Reactor: {
             keys: string[];
             user: components["schemas"]["Name"];
         };
-        /** @description The caller has read more on another device, or something else has changed what is unread. */
+        /** @description The caller's unread counts have changed, for example after reading on another device. */
         ReadEvent: {
-            /** @description Up to here they are counted. */
+            /** @description The seq up to which `unread` and `mentions` are counted. */
             last_seq: components["schemas"]["Seq"];
             mentions: number;
-            /** @description The caller wants no notifications. */
+            /** @description Whether the caller has turned off notifications for this room. */
             muted: boolean;
             read: components["schemas"]["Seq"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
             unread: number;
         };
-        /** @description How far the caller has read a room, and how far his device has it. */
+        /** @description The seqs up to which the caller has received and read a room's messages. */
         Receipt: {
             delivered?: components["schemas"]["MessageSeq"];
             read?: components["schemas"]["MessageSeq"];
         };
-        /** @description How far a member has got and read the messages. */
+        /** @description The seqs up to which a member has received and read the room's messages. */
         ReceiptEvent: {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
@@ -3061,7 +3097,7 @@ export interface components {
             next_cursor?: string;
             receipts: components["schemas"]["MemberReceipt"][];
         };
-        /** @description Receipts by room. */
+        /** @description Receipts for several rooms, by room name. */
         Receipts: {
             rooms: {
                 [key: string]: components["schemas"]["Receipt"];
@@ -3069,14 +3105,14 @@ export interface components {
         };
         Record: {
             collection: components["schemas"]["Name"];
-            /** @description Only if it has a ttl. */
+            /** @description The time until the record expires. Absent if it has no ttl. */
             expires_in_ms?: number;
             key: components["schemas"]["RecordKey"];
             rev: components["schemas"]["Rev"];
             value: components["schemas"]["AnyValue"];
         };
         /**
-         * @description Any text of 1 to 256 bytes.
+         * @description The key of a record: any text of 1 to 256 bytes.
          * @example longjing
          */
         RecordKey: string;
@@ -3096,14 +3132,14 @@ export interface components {
             room: string;
             seq: number;
         };
-        /** @description How far they are. */
+        /** @description The progress of redacting one user's messages in a room. */
         Redactions: {
             at: components["schemas"]["Time"];
             by: string;
             done: boolean;
-            /** @description Messages, until now. */
+            /** @description The number of messages redacted so far. */
             redacted: number;
-            /** @description Absent if the user is gone. */
+            /** @description The sender's name. Absent if the user was deleted. */
             sender?: components["schemas"]["Name"];
             sender_id: number;
         };
@@ -3112,63 +3148,63 @@ export interface components {
         };
         RenewLock: {
             token: components["schemas"]["Token"];
-            /** @description Absent: the one that it was taken with. */
+            /** @description The new ttl. If absent, the ttl with which the lock was acquired. */
             ttl_ms?: components["schemas"]["LockTtl"];
         };
-        /** @description A message that somebody has reported. */
+        /** @description A user's report about a message. */
         Report: {
             at: components["schemas"]["Time"];
             by: string;
-            /** @description As it is now. Absent if it is gone. */
+            /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
             reason: string;
-            /** @description Its number. */
+            /** @description The report's id. */
             report: number;
             room: components["schemas"]["Name"];
             seq: components["schemas"]["MessageSeq"];
         };
         ReportList: {
             next_cursor?: string;
-            /** @description Oldest first. */
+            /** @description The open reports, oldest first. */
             reports: components["schemas"]["Report"][];
         };
         Requeue: {
-            /** @description Absent: the oldest dead letters. */
+            /** @description The positions of the dead letters to deliver again. If absent, the oldest are chosen. */
             positions?: components["schemas"]["Position"][];
         };
         Requeued: {
-            /** @description Dead letters that remain. */
+            /** @description The number of dead letters that remain. */
             left: number;
             requeued: number;
         };
-        /** @description What a room keeps of its messages: those that neither bound removes. A little more may be there for a while. */
+        /** @description The limits on a room's history. Messages beyond either limit are deleted after a delay. */
         Retention: {
-            /** @description At least an hour. */
+            /** @description The maximum age of messages, at least an hour. */
             age_ms?: number;
-            /** @description The newest. */
+            /** @description The number of newest messages to keep. */
             messages?: number;
         };
-        /** @description What is absent stays. */
+        /** @description A change to a room's retention. Omitted fields are unchanged. */
         RetentionPatch: {
             /**
-             * @description At least an hour.
+             * @description The age after which messages are deleted. At least one hour.
              * @default null
              */
             age_ms: number;
             /**
-             * @description The newest.
+             * @description The number of newest messages to keep.
              * @default null
              */
             messages: number;
         };
         /**
-         * @description The number of the last change, over the whole store.
+         * @description A revision: the number of a change, counted over the whole store.
          * @example 42
          */
         Rev: number;
         RevisionList: {
             next_cursor?: string;
-            /** @description Oldest first. */
+            /** @description The earlier texts, oldest first. */
             revisions: components["schemas"]["MessageRevision"][];
         };
         /** @enum {string} */
@@ -3179,26 +3215,26 @@ export interface components {
             created_by: components["schemas"]["Name"];
             first_seq: components["schemas"]["Seq"];
             id: number;
-            /** @description Who may become a member. Absent: anybody, if the room is public. */
+            /** @description The rule for joining the room. If absent, anyone may join a public room. */
             join?: components["schemas"]["Join"];
             kind: components["schemas"]["RoomKind"];
             last_seq: components["schemas"]["Seq"];
             member_count: number;
-            /** @description Absent: all messages are kept. */
+            /** @description The limits on the room's history. If absent, all messages are kept. */
             retention?: components["schemas"]["Retention"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
         };
         RoomDeleted: {
-            /** @description `true`. */
+            /** @description Always `true`. */
             deleted: boolean;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
         };
-        /** @description The room as it is now, or that it was deleted. */
+        /** @description The room's current state, or a notice that it was deleted. */
         RoomEvent: components["schemas"]["Room"] | components["schemas"]["RoomDeleted"];
-        /** @description The events of `GET /v1/rooms/{room}/stream`. A property has the name of an event, and the schema of its `data`. */
+        /** @description The events of `GET /v1/rooms/{room}/stream`. Each property is named after an event and describes its `data`. */
         RoomEvents: {
             bookmark: components["schemas"]["RoomPlace"];
             edit: components["schemas"]["Edited"];
@@ -3211,9 +3247,9 @@ export interface components {
             room: components["schemas"]["RoomEvent"];
             slow_consumer: components["schemas"]["RoomPlace"];
         };
-        /** @description The position is no longer kept. */
+        /** @description The stream's position has expired, so the events after it cannot be delivered. */
         RoomExpired: {
-            /** @description Read the history, then resume here. */
+            /** @description The oldest available position. Read the room's history, then resume from this position. */
             oldest: string;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
@@ -3224,25 +3260,25 @@ export interface components {
             next_cursor?: string;
             rooms: components["schemas"]["Room"][];
         };
-        /** @description A merge patch of a room. */
+        /** @description A merge patch (RFC 7396) for a room. */
         RoomPatch: {
             attributes?: components["schemas"]["Attributes"] | null;
             join?: components["schemas"]["Join"] | null;
             retention?: components["schemas"]["RetentionPatch"] | null;
             title?: components["schemas"]["Title"] | null;
         };
-        /** @description Up to which change the reader has been told. */
+        /** @description The room and the revision up to which its events have been delivered. */
         RoomPlace: {
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
         };
-        /** @description The caller's own settings of a room. */
+        /** @description The caller's personal settings for a room. */
         RoomSettings: {
-            /** @description No notifications. */
+            /** @description Whether notifications from the room are turned off. */
             muted: boolean;
         };
         SearchPage: {
-            /** @description False: results may be missing, for example while the node builds its index. */
+            /** @description `false` if results may be missing, for example while the node is building its index. */
             complete: boolean;
             next_cursor?: string;
             results: components["schemas"]["SearchResult"][];
@@ -3269,13 +3305,13 @@ export interface components {
             seqs: components["schemas"]["Seq"][];
         };
         /**
-         * @description A number of a message in its room: 1, 2, 3 … without a gap. 0 stands for none.
+         * @description A message's sequence number in its room: 1, 2, 3 … without gaps. 0 means no message.
          * @example 17
          */
         Seq: number;
         Service: {
             instances: components["schemas"]["Instance"][];
-            /** @description A request with it waits for the next change of the service. */
+            /** @description The position to pass to a later request to wait for the next change to the service. */
             position: components["schemas"]["Position"];
             service: components["schemas"]["Name"];
         };
@@ -3288,17 +3324,17 @@ export interface components {
             instances: number;
             service: components["schemas"]["Name"];
         };
-        /** @description Whoever has signed in. The token is not told again. */
+        /** @description A new session. Its token is not shown again. */
         Session: {
             expires_at: string;
-            /** @description Its number, to end it from another session. Absent in the answer of an older node. */
+            /** @description The session's id, with which another session can end it. Older nodes do not send it. */
             session?: number;
             token: string;
             user: string;
         };
-        /** @description A session of the caller has ended. */
+        /** @description One of the caller's sessions has ended. */
         SessionEvent: {
-            /** @description `true`. */
+            /** @description Always `true`. */
             ended: boolean;
             rev: components["schemas"]["Rev"];
             session: components["schemas"]["Rev"];
@@ -3306,7 +3342,7 @@ export interface components {
         /** @description A session without its token. */
         SessionInfo: {
             created_at: components["schemas"]["Time"];
-            /** @description The request was made with it. */
+            /** @description Whether this is the session that made the request. */
             current: boolean;
             device?: components["schemas"]["Device"];
             expires_in_ms: number;
@@ -3316,18 +3352,18 @@ export interface components {
             sessions: components["schemas"]["SessionInfo"][];
         };
         /**
-         * @description Milliseconds that a session lasts: one second to 366 days.
+         * @description The lifetime of a session in milliseconds, from one second to 366 days.
          * @example 3600000
          */
         SessionTtl: number;
-        /** @description All ways to sign in. */
+        /** @description A request to sign in, with either a password or a JSON Web Token. */
         SignIn: components["schemas"]["NewSession"] | components["schemas"]["JwtSession"];
-        /** @description What a node says. */
+        /** @description A node's greeting, or its response to a request frame. */
         SocketAnswer: components["schemas"]["Hello"] | {
             id: string;
-            /** @description The state that the answer reflects. */
+            /** @description The position of the state that this response reflects. */
             position: string;
-            /** @description It was decided before. */
+            /** @description Whether this is the stored result of an earlier attempt. */
             replayed?: boolean;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
@@ -3354,7 +3390,7 @@ export interface components {
             type: "pong";
         } | {
             id?: string;
-            /** @description The state in which it was refused, where one was looked at. */
+            /** @description The position of the state against which the request was refused, if the state was consulted. */
             position?: string;
             problem: components["schemas"]["SocketProblem"];
             replayed?: boolean;
@@ -3373,59 +3409,59 @@ export interface components {
             /** @constant */
             type: "event";
         };
-        /** @description All that a client may say. */
+        /** @description Any frame that a client can send. */
         SocketFrame: components["schemas"]["SocketPost"] | components["schemas"]["SocketPosts"] | components["schemas"]["Follow"] | components["schemas"]["SocketPing"];
-        /** @description All that a node may say. */
+        /** @description Any frame that a node can send. */
         SocketNews: components["schemas"]["SocketAnswer"] | components["schemas"]["SocketFeed"];
-        /** @description For those who cannot send a WebSocket's own pings. */
+        /** @description A ping, for clients that cannot send WebSocket ping frames. */
         SocketPing: {
             id: components["schemas"]["FrameId"];
             type: components["schemas"]["PingType"];
         };
-        /** @description As `POST /v1/rooms/{room}/messages`. */
+        /** @description Sends a message, like `POST /v1/rooms/{room}/messages`. */
         SocketPost: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
-            /** @description Ids of files that the sender may read. */
+            /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
             id: components["schemas"]["FrameId"];
-            /** @description As the header `Idempotency-Key`. */
+            /** @description The equivalent of the `Idempotency-Key` header. */
             idempotency_key?: components["schemas"]["FrameKey"];
-            /** @description As the header `If-Lock`: `NAME;token=N`. */
+            /** @description The equivalent of the `If-Lock` header: `NAME;token=N`. */
             if_lock?: string;
-            /** @description As the header `If-Match`, the bare revision. */
+            /** @description The equivalent of the `If-Match` header, with the revision as a plain number. */
             if_match?: components["schemas"]["Rev"];
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
             room: components["schemas"]["Name"];
             text: components["schemas"]["Text"];
-            /** @description The message that it answers in a thread of its own. */
+            /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
             thread?: components["schemas"]["MessageSeq"];
-            /** @description As the header `Request-Timeout-Ms`. */
+            /** @description The equivalent of the `Request-Timeout-Ms` header. */
             timeout_ms?: number;
             type: components["schemas"]["PostType"];
         };
-        /** @description As `POST /v1/rooms/{room}/messages/batch`. */
+        /** @description Sends a batch of messages, like `POST /v1/rooms/{room}/messages/batch`. */
         SocketPosts: {
             id: components["schemas"]["FrameId"];
-            /** @description As the header `Idempotency-Key`. */
+            /** @description The equivalent of the `Idempotency-Key` header. */
             idempotency_key?: components["schemas"]["FrameKey"];
-            /** @description As the header `If-Lock`: `NAME;token=N`. */
+            /** @description The equivalent of the `If-Lock` header: `NAME;token=N`. */
             if_lock?: string;
-            /** @description As the header `If-Match`, the bare revision. */
+            /** @description The equivalent of the `If-Match` header, with the revision as a plain number. */
             if_match?: components["schemas"]["Rev"];
             messages: components["schemas"]["BatchMessage"][];
             room: components["schemas"]["Name"];
-            /** @description As the header `Request-Timeout-Ms`. */
+            /** @description The equivalent of the `Request-Timeout-Ms` header. */
             timeout_ms?: number;
             type: components["schemas"]["PostsType"];
         };
-        /** @description A problem, and in how many milliseconds it is worth to try again, where the node can say. */
+        /** @description An error, with the number of milliseconds to wait before retrying if the node can estimate it. */
         SocketProblem: {
             code: string;
             detail: string;
-            /** @description `not_applied` or `unknown`. */
+            /** @description Whether the request took effect: `not_applied` or `unknown`. */
             outcome: string;
             request_id: string;
             retry_after_ms?: number;
@@ -3435,60 +3471,60 @@ export interface components {
             type: string;
         };
         /**
-         * @description Where to begin: `now`, `start` (the oldest change that is kept), or the position of an earlier answer.
+         * @description Where to begin: `now`, `start` (the oldest change that is kept), or the position from an earlier response.
          * @example start
          */
         StartPosition: string;
         /**
-         * @description Whom an issuer means, as its tokens say it in `sub`.
+         * @description A user's id at an issuer, as given by the `sub` claim of its tokens.
          * @example 248289761001
          */
         Subject: string;
-        /** @description A room as one of its members finds it. */
+        /** @description A room with the caller's membership details and unread counts. */
         Summary: {
             attributes?: components["schemas"]["Attributes"];
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
             first_seq: components["schemas"]["Seq"];
             id: number;
-            /** @description Who may become a member. Absent: anybody, if the room is public. */
+            /** @description The rule for joining the room. If absent, anyone may join a public room. */
             join?: components["schemas"]["Join"];
-            /** @description The room's last seq when he joined. */
+            /** @description The room's last seq when the caller joined. */
             joined_seq: components["schemas"]["Seq"];
             kind: components["schemas"]["RoomKind"];
             last_message?: components["schemas"]["Message"];
             last_seq: components["schemas"]["Seq"];
             member_count: number;
             /**
-             * @description How many of them mention him: counted up to 100.
+             * @description The number of unread messages that mention the caller, counted up to 100.
              * @default 0
              */
             mentions: number;
-            /** @description He wants no notifications. */
+            /** @description Whether the caller has turned off notifications for this room. */
             muted?: boolean;
             /**
-             * @description How far the caller has read.
+             * @description The seq up to which the caller has read.
              * @default 0
              */
             read: components["schemas"]["Seq"];
-            /** @description Absent: all messages are kept. */
+            /** @description The limits on the room's history. If absent, all messages are kept. */
             retention?: components["schemas"]["Retention"];
             rev: components["schemas"]["Rev"];
-            /** @description The caller's. */
+            /** @description The caller's role in the room. */
             role: components["schemas"]["Role"];
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
             /**
-             * @description How many messages he has not.
+             * @description The number of unread messages.
              * @default 0
              */
             unread: number;
         };
         Sync: {
             events: components["schemas"]["FeedEvent"][];
-            /** @description More has happened already. */
+            /** @description Whether more events are already available. */
             more: boolean;
-            /** @description Ask for what comes behind it. */
+            /** @description The position to pass to the next request. */
             position: string;
         };
         /**
@@ -3497,68 +3533,68 @@ export interface components {
          * @example hello, everyone
          */
         Text: string;
-        /** @description Answers to a message that stand apart from the room's conversation. */
+        /** @description The replies to a message, kept apart from the room's main conversation. */
         Thread: {
-            /** @description The last answer. */
+            /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
-            /** @description What they answer. */
+            /** @description The root message of the thread. */
             message: components["schemas"]["Message"];
-            /** @description How far the caller has read; 0 if he has not begun. */
+            /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
             read: components["schemas"]["Seq"];
             replies: number;
             unread: number;
         };
         ThreadList: {
             next_cursor?: string;
-            /** @description Those with the newest answers first. */
+            /** @description The threads, ordered by their last reply, newest first. */
             threads: components["schemas"]["Thread"][];
         };
-        /** @description A thread and some of its answers, oldest first. */
+        /** @description A thread and one page of its replies, oldest first. */
         ThreadPage: {
-            /** @description The last answer. */
+            /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
-            /** @description What they answer. */
+            /** @description The root message of the thread. */
             message: components["schemas"]["Message"];
             messages: components["schemas"]["Message"][];
             next_cursor?: string;
-            /** @description How far the caller has read; 0 if he has not begun. */
+            /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
             read: components["schemas"]["Seq"];
             replies: number;
             unread: number;
         };
         ThreadRead: {
-            /** @description The last answer that was read. */
+            /** @description The seq of the last reply that the caller has read. */
             seq: components["schemas"]["MessageSeq"];
         };
         /**
          * Format: date-time
-         * @description A time in UTC with milliseconds, as RFC 3339 writes it.
+         * @description A time in RFC 3339 format, in UTC with milliseconds.
          * @example 2026-01-31T12:00:00.000Z
          */
         Time: string;
         /**
          * Format: quorate-title
-         * @description Up to 1024 bytes without control characters.
+         * @description A line of text: up to 1024 bytes without control characters.
          * @example The lobby
          */
         Title: string;
         /**
-         * @description A fencing token: it grows with every grant, for ever.
+         * @description A fencing token. It increases with every grant and is never reset.
          * @example 17592186044458
          */
         Token: number;
-        /** @description Whom to hand leadership to. */
+        /** @description A request to transfer leadership. */
         Transfer: {
-            /** @description None: the voter whose log is furthest. */
+            /** @description The id of the new leader. If absent, the voter with the most up-to-date log is chosen. */
             to?: components["schemas"]["NodeId"];
         };
-        /** @description If all conditions hold, `then` runs, otherwise `else`. */
+        /** @description A transaction. If all conditions hold, the operations in `then` run; otherwise those in `else`. */
         Txn: {
             else?: components["schemas"]["TxnOperation"][];
             if?: components["schemas"]["TxnCondition"][];
             then: components["schemas"]["TxnOperation"][];
         };
-        /** @description About a record, user, room, message or lock. It has either `rev` or `absent: true`. */
+        /** @description A condition on a record, user, room, message or lock. Set either `rev` or `absent: true`. */
         TxnCondition: {
             absent?: boolean;
             path: components["schemas"]["TxnPath"];
@@ -3566,26 +3602,26 @@ export interface components {
         };
         /** @enum {string} */
         TxnMethod: "POST" | "PUT" | "PATCH" | "DELETE";
-        /** @description A write, as it would be sent alone. */
+        /** @description One write in a transaction, with the same method, path and body as a separate request. */
         TxnOperation: {
             body?: components["schemas"]["AnyValue"];
             method: components["schemas"]["TxnMethod"];
             path: components["schemas"]["TxnPath"];
         };
         TxnOutcome: {
-            /** @description One for each operation that ran. */
+            /** @description The result of each operation that ran. */
             results: components["schemas"]["TxnResult"][];
-            /** @description Of the last change. */
+            /** @description The revision of the last change. */
             rev: components["schemas"]["Rev"];
-            /** @description All conditions held, so `then` ran. */
+            /** @description Whether all conditions held, so that `then` ran instead of `else`. */
             succeeded: boolean;
         };
         /**
-         * @description A path of this API, percent-encoded as in a request of its own.
+         * @description A path of this API, percent-encoded as in a separate request.
          * @example /v1/records/stock/longjing
          */
         TxnPath: string;
-        /** @description What the operation would have been answered alone. */
+        /** @description The response that the operation would have received as a separate request. */
         TxnResult: {
             body?: components["schemas"]["AnyValue"];
             status: number;
@@ -3593,7 +3629,7 @@ export interface components {
         Typing: {
             typing: boolean;
         };
-        /** @description Forget it after 6 seconds. */
+        /** @description A user started or stopped typing. Discard the indicator after 6 seconds unless it is repeated. */
         TypingEvent: {
             room: components["schemas"]["Name"];
             typing: boolean;
@@ -3601,7 +3637,7 @@ export interface components {
         };
         User: {
             attributes?: components["schemas"]["Attributes"];
-            /** @description The address of a picture, or a file's id. */
+            /** @description The URL of a picture, or the id of an uploaded file. */
             avatar?: components["schemas"]["Avatar"];
             created_at: components["schemas"]["Time"];
             display_name: components["schemas"]["DisplayName"];
@@ -3612,13 +3648,16 @@ export interface components {
             role: components["schemas"]["UserRole"];
             user: components["schemas"]["Name"];
         };
-        /** @description A changed profile, or that any may have changed: then ask again for those that you show. */
+        /**
+         * @description A changed user profile, or a notice that any profile may have changed. After a notice, reload the profiles that you
+         *     display.
+         */
         UserEvent: components["schemas"]["User"] | components["schemas"]["AllUsers"];
         UserList: {
             next_cursor?: string;
             users: components["schemas"]["User"][];
         };
-        /** @description A merge patch (RFC 7396) of a user: absent keeps, null removes. */
+        /** @description A merge patch (RFC 7396) for a user. Omitted fields are unchanged, and null removes a value. */
         UserPatch: {
             attributes?: components["schemas"]["Attributes"] | null;
             avatar?: components["schemas"]["Avatar"] | null;
@@ -3628,13 +3667,13 @@ export interface components {
             role?: components["schemas"]["UserRole"] | null;
             user?: components["schemas"]["Name"];
         };
-        /** @description What somebody may do in the whole store. */
+        /** @description A user's role in the whole store, as opposed to a role in a room. */
         UserRole: "user" | "service" | "admin";
-        /** @description The hashes of all nodes' states after one entry of the log. */
+        /** @description The hashes of all nodes' states, each computed after the same log entry. */
         Verification: {
-            /** @description Every node has given a hash, and all are the same. */
+            /** @description Whether every node returned a hash and all hashes are equal. */
             agree: boolean;
-            /** @description Log index of that entry. */
+            /** @description The index of the log entry after which the states were hashed. */
             index: number;
             nodes: components["schemas"]["NodeHash"][];
             revision: number;
@@ -3645,12 +3684,12 @@ export interface components {
          * @example 30000
          */
         Visibility: number;
-        /** @description What a browser's `PushSubscription.toJSON()` gives. Its other fields are ignored. */
+        /** @description The result of a browser's `PushSubscription.toJSON()`. Other fields are ignored. */
         WebPush: {
             endpoint: string;
             keys: components["schemas"]["WebPushKeys"];
         };
-        /** @description Both in base64url. */
+        /** @description The keys of a Web Push subscription, both in base64url. */
         WebPushKeys: {
             auth: string;
             p256dh: string;
@@ -3658,31 +3697,31 @@ export interface components {
     };
     responses: never;
     parameters: {
-        /** @description Unique per caller. What was decided the first time is answered again for 24 hours. */
+        /** @description Makes retries safe. For 24 hours, the same caller with the same key gets the first request's result. */
         "header-Idempotency-Key": string;
-        /** @description `NAME;token=N`: only if this lock is held with exactly this token. The name is percent-encoded. */
+        /** @description `NAME;token=N`: apply the write only if this lock is held with this token. The name is percent-encoded. */
         "header-If-Lock": string;
-        /** @description Only if the entity has one of these tags; with `*`, if it exists. Weak tags match nothing. */
+        /** @description Write only if the entity has one of these ETags or, with `*`, if it exists. Weak ETags never match. */
         "header-If-Match": string;
-        /** @description Tags that the caller has: 304 if the entity still has one of them. */
+        /** @description Return 304 if the entity still has one of these ETags. */
         "header-If-None-Match": string;
-        /** @description Only if the entity does not exist. */
+        /** @description Write only if the entity does not exist. */
         "header-If-None-Match-of-a-write": "*";
-        /** @description The range only if the file has this tag, else the whole file. */
+        /** @description Return the range only if the file has this ETag. Otherwise return the whole file. */
         "header-If-Range": string;
-        /** @description Go on behind the event with this id. Wins over `after`. */
+        /** @description Resume after the event with this id. Takes precedence over `after`. */
         "header-Last-Event-ID": string;
-        /** @description One range, such as `bytes=0-1023`. Anything else is answered with the whole file. */
+        /** @description One range, such as `bytes=0-1023`. Any other value returns the whole file. */
         "header-Range": string;
-        /** @description How long the node may work on it. */
+        /** @description How long the node may work on the request, in milliseconds. */
         "header-Request-Timeout-Ms": number;
-        /** @description Wait until the node reflects this position, which a node gave. */
+        /** @description A position from an earlier response. The read waits until the node has reached it. */
         "header-X-Quorate-Min-Position": string;
-        /** @description Act as this user, whose name is percent-encoded. Without it, and without a session, root asks. */
+        /** @description The user to act as, percent-encoded. Only with `--auth open` and no token. The default is root. */
         "header-X-Quorate-User": string;
-        /** @description 1 to 128 visible ASCII characters; comes back in the answer and stands in the node's log. Absent or invalid: the node makes one. */
+        /** @description An id of 1 to 128 visible ASCII characters, echoed in the response and written to the node's log. If it is absent or invalid, the node generates one. */
         "header-X-Request-Id": string;
-        /** @description The `backup` of the answer that began it. */
+        /** @description The `backup` id returned when the backup was started. */
         "path-backup": components["schemas"]["Name"];
         /** @description The collection's name, percent-encoded. */
         "path-collection": components["schemas"]["Name"];
@@ -3716,7 +3755,7 @@ export interface components {
         "path-key-of-putRecord": components["schemas"]["RecordKey"];
         /** @description The lock's name, percent-encoded. */
         "path-lock": components["schemas"]["Name"];
-        /** @description The caller's name for it, percent-encoded. */
+        /** @description The key of the value, percent-encoded. */
         "path-name": components["schemas"]["Name"];
         /** @description The incoming hook's name, percent-encoded. */
         "path-name-of-deleteIncoming": components["schemas"]["Name"];
@@ -3736,89 +3775,91 @@ export interface components {
         "path-token": string;
         /** @description The user's name, percent-encoded. */
         "path-user": components["schemas"]["Name"];
-        /** @description The messages behind this seq. */
+        /** @description Return the messages after this seq. */
         "query-after": number;
         /** @description Only messages sent at this time or later. */
         "query-after-of-search": string;
-        /** @description `true`: the rooms of everybody. For admins. */
+        /** @description If `true`, list all rooms, not only the caller's. For admins. */
         "query-all": "true" | "false";
-        /** @description The messages with this seq in the middle. */
+        /** @description Return a page with this seq in the middle. */
         "query-around": number;
-        /** @description From the first message by which some message was sent at or after this time. */
+        /** @description Start at the first message that was sent at or after this time. */
         "query-at": string;
-        /** @description The messages up to the one before this seq. */
+        /** @description Return the messages before this seq. */
         "query-before": number;
         /** @description Only messages sent before this time. */
         "query-before-of-search": string;
-        /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+        /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
         "query-cursor": string;
-        /** @description Only these events, separated by commas. */
+        /** @description Return only these kinds of events, separated by commas. */
         "query-events": string;
-        /** @description `true`: end all holders. For admins and services; it needs `reason`. */
+        /** @description If `true`, take the lock away from all holders. For admins and services. Requires `reason`. */
         "query-force": "true" | "false";
-        /** @description `true`: leave out the instances that are `critical`. */
+        /** @description If `true`, leave out the instances that are `critical`. */
         "query-healthy": "true" | "false";
-        /** @description A picture that is at most so many pixels high. */
+        /** @description Scale a picture down to at most this many pixels high. */
         "query-height": number;
-        /** @description The user with this id; the same, also together with `name`. */
+        /** @description A user id to look up. Works like `name`, and can be combined with it. */
         "query-id": number[];
-        /** @description The claim `iss` of its tokens. */
+        /** @description The `iss` claim of the identity's JWTs. */
         "query-issuer": string;
-        /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+        /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
         "query-level": "linearizable" | "local";
-        /** @description At most so many. */
+        /** @description The maximum number of items to return. */
         "query-limit": number;
-        /** @description At most so many changes. */
+        /** @description The maximum number of changes to return. */
         "query-limit-of-listChanges": number;
-        /** @description In the place of a token, as `linkFile` made it. */
+        /** @description A link created by `linkFile`. It authorizes the download without a token. */
         "query-link": string;
-        /** @description This user; may be there several times. The answer has those that there are, and no further page. */
+        /** @description A user name to look up. May be repeated. Unknown users are left out, and the response has only one page. */
         "query-name": string[];
-        /** @description What readers see: 1 to 255 bytes without control characters, slashes and backslashes. */
+        /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. */
         "query-name-of-a-file": string;
-        /** @description `best`: short messages and those that have the words often come first. */
+        /** @description The order of the results. `best` prefers short messages and messages that contain the words often. */
         "query-order": "best" | "newest";
-        /** @description Everything behind it; without it, from now on. */
+        /** @description Return the events after this position. By default, only new events are returned. */
         "query-position": string;
-        /** @description Of an earlier answer: wait up to `wait_ms` for the service to change after it. */
+        /** @description The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it. */
         "query-position-of-getService": string;
-        /** @description `now`, `start` (the oldest change that is kept), or the position of an earlier answer. */
+        /** @description Where to begin: `now`, `start` (the oldest retained change), or the position from an earlier response. */
         "query-position-of-listChanges": string;
-        /** @description Only the keys that begin with this. */
+        /** @description Only the keys that begin with this prefix. */
         "query-prefix": string;
-        /** @description Up to 500 users whose `presence` events are to come too. */
+        /** @description Also deliver the `presence` events of these users (at most 500). */
         "query-presence": string[];
-        /** @description `true`: the rooms that anybody may join. */
+        /** @description If `true`, list the rooms that anybody may join. */
         "query-public": "true" | "false";
-        /** @description Of these, those with this in name or title. A page may have fewer, and a `next_cursor`. */
+        /** @description With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`. */
         "query-q": string;
-        /** @description Words that a message must all have, in any case and with any accents; those in double quotes side by side. */
+        /** @description Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes. */
         "query-q-of-search": string;
-        /** @description Why the lock is broken. Its holders are told. */
+        /** @description The reason for breaking the lock. It is reported to the holders. */
         "query-reason": string;
-        /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+        /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
         "query-redirect": "true" | "false";
         /** @description Only this room. */
         "query-room": string;
-        /** @description Only this room, which may be any that the caller can read. */
+        /** @description Return only the changes of this room. */
+        "query-room-of-listChanges": string;
+        /** @description Search only this room. It can be any room that the caller may read. */
         "query-room-of-search": string;
-        /** @description Only messages of this user. */
+        /** @description Only messages sent by this user. */
         "query-sender": string;
-        /** @description Which deliveries. A hook remembers the last 100 that were `delivered`. */
+        /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
         "query-state": "pending" | "failed" | "delivered";
-        /** @description The claim `sub`. */
+        /** @description The `sub` claim of the identity's JWTs. */
         "query-subject": string;
-        /** @description The fencing token of the grant. Needed unless `force=true`. */
+        /** @description The fencing token of the grant. Required unless `force=true`. */
         "query-token": number;
-        /** @description Whose; the caller's without it. Those of others are for admins and root. */
+        /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
         "query-user": string;
-        /** @description Say more than that it is so. */
+        /** @description Also show the node's id, its Raft state, the leader and the term. */
         "query-verbose": "" | "true" | "false";
-        /** @description Where there is nothing yet, wait so long for it. */
+        /** @description How many milliseconds to wait if there is nothing to return yet. */
         "query-wait_ms": number;
-        /** @description A picture that is at most so many pixels wide. */
+        /** @description Scale a picture down to at most this many pixels wide. */
         "query-width": number;
-        /** @description `reactions`: each message has its `reactions`, as `listReactions` answers them. `replies`: messages that were answered in a thread have `replies`, how many, and `last_reply`, a seq. */
+        /** @description Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
         "query-with": "reactions" | "replies" | "reactions,replies";
     };
     requestBodies: never;
@@ -3830,7 +3871,7 @@ export interface operations {
     beginBackup: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -3839,7 +3880,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3853,12 +3894,12 @@ export interface operations {
     getBackupPiece: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
             path: {
-                /** @description The `backup` of the answer that began it. */
+                /** @description The `backup` id returned when the backup was started. */
                 backup: components["parameters"]["path-backup"];
                 /** @description The piece's number, from 1. */
                 piece: components["parameters"]["path-piece"];
@@ -3867,7 +3908,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3881,17 +3922,17 @@ export interface operations {
     listChanges: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description `now`, `start` (the oldest change that is kept), or the position of an earlier answer. */
+                /** @description Where to begin: `now`, `start` (the oldest retained change), or the position from an earlier response. */
                 position?: components["parameters"]["query-position-of-listChanges"];
-                /** @description At most so many changes. */
+                /** @description The maximum number of changes to return. */
                 limit?: components["parameters"]["query-limit-of-listChanges"];
-                /** @description Where there is nothing yet, wait so long for it. */
+                /** @description How many milliseconds to wait if there is nothing to return yet. */
                 wait_ms?: components["parameters"]["query-wait_ms"];
-                /** @description Only this room. */
-                room?: components["parameters"]["query-room"];
-                /** @description Only these events, separated by commas. */
+                /** @description Return only the changes of this room. */
+                room?: components["parameters"]["query-room-of-listChanges"];
+                /** @description Return only these kinds of events, separated by commas. */
                 events?: components["parameters"]["query-events"];
             };
             header?: never;
@@ -3900,7 +3941,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3914,7 +3955,7 @@ export interface operations {
     getCluster: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -3923,7 +3964,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3937,7 +3978,7 @@ export interface operations {
     addNode: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -3950,7 +3991,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Begun. */
+            /** @description Accepted. The work continues in the background. */
             202: {
                 headers: {
                     [name: string]: unknown;
@@ -3964,7 +4005,7 @@ export interface operations {
     removeNode: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -3976,7 +4017,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -3998,7 +4039,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Begun. */
+            /** @description Accepted. The work continues in the background. */
             202: {
                 headers: {
                     [name: string]: unknown;
@@ -4012,7 +4053,7 @@ export interface operations {
     transferLeadership: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4025,7 +4066,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4039,7 +4080,7 @@ export interface operations {
     verifyCluster: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4048,7 +4089,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4062,11 +4103,11 @@ export interface operations {
     listGroups: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -4075,7 +4116,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4089,7 +4130,7 @@ export interface operations {
     getGroup: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4101,7 +4142,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4115,7 +4156,7 @@ export interface operations {
     putGroup: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4131,7 +4172,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4145,7 +4186,7 @@ export interface operations {
     deleteGroup: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4157,7 +4198,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4169,7 +4210,7 @@ export interface operations {
     ack: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4185,7 +4226,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4197,11 +4238,11 @@ export interface operations {
     listDeadLetters: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -4213,7 +4254,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4227,7 +4268,7 @@ export interface operations {
     requeue: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4243,7 +4284,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4257,7 +4298,7 @@ export interface operations {
     nack: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4273,7 +4314,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4285,7 +4326,7 @@ export interface operations {
     nextDeliveries: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4301,7 +4342,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4315,7 +4356,7 @@ export interface operations {
     openDirect: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4327,7 +4368,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4350,7 +4391,7 @@ export interface operations {
     getElection: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4362,7 +4403,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4376,7 +4417,7 @@ export interface operations {
     putCandidate: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4394,7 +4435,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4408,7 +4449,7 @@ export interface operations {
     deleteCandidate: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4422,7 +4463,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4434,7 +4475,7 @@ export interface operations {
     streamElection: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4446,7 +4487,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4460,7 +4501,7 @@ export interface operations {
     uploadFile: {
         parameters: {
             query?: {
-                /** @description What readers see: 1 to 255 bytes without control characters, slashes and backslashes. */
+                /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. */
                 name?: components["parameters"]["query-name-of-a-file"];
             };
             header?: never;
@@ -4487,13 +4528,13 @@ export interface operations {
     getFile: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description A picture that is at most so many pixels wide. */
+                /** @description Scale a picture down to at most this many pixels wide. */
                 width?: components["parameters"]["query-width"];
-                /** @description A picture that is at most so many pixels high. */
+                /** @description Scale a picture down to at most this many pixels high. */
                 height?: components["parameters"]["query-height"];
-                /** @description In the place of a token, as `linkFile` made it. */
+                /** @description A link created by `linkFile`. It authorizes the download without a token. */
                 link?: components["parameters"]["query-link"];
             };
             header?: never;
@@ -4505,7 +4546,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4514,7 +4555,7 @@ export interface operations {
                     "*/*": unknown;
                 };
             };
-            /** @description The range that was asked for. */
+            /** @description The requested range. */
             206: {
                 headers: {
                     [name: string]: unknown;
@@ -4537,7 +4578,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4551,11 +4592,11 @@ export interface operations {
     listHooks: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -4564,7 +4605,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4578,7 +4619,7 @@ export interface operations {
     getHook: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4590,7 +4631,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4604,7 +4645,7 @@ export interface operations {
     putHook: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4620,7 +4661,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4634,7 +4675,7 @@ export interface operations {
     deleteHook: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4646,7 +4687,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4658,13 +4699,13 @@ export interface operations {
     listHookDeliveries: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
-                /** @description Which deliveries. A hook remembers the last 100 that were `delivered`. */
+                /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
                 state?: components["parameters"]["query-state"];
             };
             header?: never;
@@ -4676,7 +4717,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4690,7 +4731,7 @@ export interface operations {
     retryHookDelivery: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4704,7 +4745,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4716,11 +4757,11 @@ export interface operations {
     listLocks: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -4729,7 +4770,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4743,7 +4784,7 @@ export interface operations {
     getLock: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4755,7 +4796,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4769,7 +4810,7 @@ export interface operations {
     acquireLock: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4785,7 +4826,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4799,13 +4840,13 @@ export interface operations {
     releaseLock: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description The fencing token of the grant. Needed unless `force=true`. */
+                /** @description The fencing token of the grant. Required unless `force=true`. */
                 token?: components["parameters"]["query-token"];
-                /** @description `true`: end all holders. For admins and services; it needs `reason`. */
+                /** @description If `true`, take the lock away from all holders. For admins and services. Requires `reason`. */
                 force?: components["parameters"]["query-force"];
-                /** @description Why the lock is broken. Its holders are told. */
+                /** @description The reason for breaking the lock. It is reported to the holders. */
                 reason?: components["parameters"]["query-reason"];
             };
             header?: never;
@@ -4817,7 +4858,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4829,7 +4870,7 @@ export interface operations {
     renewLock: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4845,7 +4886,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4859,7 +4900,7 @@ export interface operations {
     streamLock: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4871,7 +4912,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4885,7 +4926,7 @@ export interface operations {
     getMe: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4894,7 +4935,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4908,7 +4949,7 @@ export interface operations {
     listBlocked: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4917,7 +4958,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4931,7 +4972,7 @@ export interface operations {
     block: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4943,7 +4984,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4955,7 +4996,7 @@ export interface operations {
     unblock: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -4967,7 +5008,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4979,7 +5020,7 @@ export interface operations {
     listData: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -4988,7 +5029,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5002,19 +5043,19 @@ export interface operations {
     getData: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
             path: {
-                /** @description The caller's name for it, percent-encoded. */
+                /** @description The key of the value, percent-encoded. */
                 name: components["parameters"]["path-name"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5028,12 +5069,12 @@ export interface operations {
     putData: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
             path: {
-                /** @description The caller's name for it, percent-encoded. */
+                /** @description The key of the value, percent-encoded. */
                 name: components["parameters"]["path-name"];
             };
             cookie?: never;
@@ -5044,7 +5085,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5056,19 +5097,19 @@ export interface operations {
     deleteData: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
             path: {
-                /** @description The caller's name for it, percent-encoded. */
+                /** @description The key of the value, percent-encoded. */
                 name: components["parameters"]["path-name"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5080,7 +5121,7 @@ export interface operations {
     listDevices: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5089,7 +5130,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5103,7 +5144,7 @@ export interface operations {
     putDevice: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5119,7 +5160,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5131,7 +5172,7 @@ export interface operations {
     deleteDevice: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5143,7 +5184,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5155,7 +5196,7 @@ export interface operations {
     listInvitations: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5164,7 +5205,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5178,7 +5219,7 @@ export interface operations {
     getNotifications: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5187,7 +5228,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5201,7 +5242,7 @@ export interface operations {
     putNotifications: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5214,7 +5255,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5226,11 +5267,11 @@ export interface operations {
     getOverview: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description Only this room. */
                 room?: components["parameters"]["query-room"];
@@ -5241,7 +5282,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5255,9 +5296,9 @@ export interface operations {
     getPresence: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description This user; may be there several times. The answer has those that there are, and no further page. */
+                /** @description A user name to look up. May be repeated. Unknown users are left out, and the response has only one page. */
                 name?: components["parameters"]["query-name"];
             };
             header?: never;
@@ -5266,7 +5307,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5290,7 +5331,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5302,7 +5343,7 @@ export interface operations {
     getPushKey: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5311,7 +5352,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5325,7 +5366,7 @@ export interface operations {
     putReceipts: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5338,7 +5379,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5350,13 +5391,13 @@ export interface operations {
     listRecords: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description Only the keys that begin with this. */
+                /** @description Only the keys that begin with this prefix. */
                 prefix?: components["parameters"]["query-prefix"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -5368,7 +5409,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5382,7 +5423,7 @@ export interface operations {
     getRecord: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5396,7 +5437,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5410,7 +5451,7 @@ export interface operations {
     putRecord: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5428,7 +5469,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5442,7 +5483,7 @@ export interface operations {
     deleteRecord: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5456,7 +5497,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5468,11 +5509,11 @@ export interface operations {
     listReports: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -5481,7 +5522,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5495,7 +5536,7 @@ export interface operations {
     closeReport: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5507,7 +5548,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5519,17 +5560,17 @@ export interface operations {
     listRooms: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
-                /** @description `true`: the rooms of everybody. For admins. */
+                /** @description If `true`, list all rooms, not only the caller's. For admins. */
                 all?: components["parameters"]["query-all"];
-                /** @description `true`: the rooms that anybody may join. */
+                /** @description If `true`, list the rooms that anybody may join. */
                 public?: components["parameters"]["query-public"];
-                /** @description Of these, those with this in name or title. A page may have fewer, and a `next_cursor`. */
+                /** @description With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`. */
                 q?: components["parameters"]["query-q"];
             };
             header?: never;
@@ -5538,7 +5579,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5552,7 +5593,7 @@ export interface operations {
     createRoom: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5579,7 +5620,7 @@ export interface operations {
     getRoom: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5591,7 +5632,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5605,7 +5646,7 @@ export interface operations {
     deleteRoom: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5617,7 +5658,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5629,7 +5670,7 @@ export interface operations {
     updateRoom: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5639,7 +5680,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description RFC 7396: an absent field stays, null removes, attributes are merged in depth. */
+        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["RoomPatch"];
@@ -5647,7 +5688,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5661,11 +5702,11 @@ export interface operations {
     listBans: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -5677,7 +5718,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5691,7 +5732,7 @@ export interface operations {
     ban: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5709,7 +5750,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5721,7 +5762,7 @@ export interface operations {
     unban: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5735,7 +5776,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5747,7 +5788,7 @@ export interface operations {
     listIncoming: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5759,7 +5800,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5773,7 +5814,7 @@ export interface operations {
     createIncoming: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5803,7 +5844,7 @@ export interface operations {
     deleteIncoming: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5817,7 +5858,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5829,7 +5870,7 @@ export interface operations {
     listInvited: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -5841,7 +5882,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5855,7 +5896,7 @@ export interface operations {
     invite: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5869,7 +5910,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5881,7 +5922,7 @@ export interface operations {
     uninvite: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5895,7 +5936,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5907,11 +5948,11 @@ export interface operations {
     listMembers: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -5923,7 +5964,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5937,7 +5978,7 @@ export interface operations {
     putMember: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5955,7 +5996,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5978,7 +6019,7 @@ export interface operations {
     removeMember: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -5992,7 +6033,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6004,19 +6045,19 @@ export interface operations {
     listMessages: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description The messages behind this seq. */
+                /** @description Return the messages after this seq. */
                 after?: components["parameters"]["query-after"];
-                /** @description The messages up to the one before this seq. */
+                /** @description Return the messages before this seq. */
                 before?: components["parameters"]["query-before"];
-                /** @description The messages with this seq in the middle. */
+                /** @description Return a page with this seq in the middle. */
                 around?: components["parameters"]["query-around"];
-                /** @description From the first message by which some message was sent at or after this time. */
+                /** @description Start at the first message that was sent at or after this time. */
                 at?: components["parameters"]["query-at"];
-                /** @description `reactions`: each message has its `reactions`, as `listReactions` answers them. `replies`: messages that were answered in a thread have `replies`, how many, and `last_reply`, a seq. */
+                /** @description Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
                 with?: components["parameters"]["query-with"];
             };
             header?: never;
@@ -6028,7 +6069,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6042,7 +6083,7 @@ export interface operations {
     sendMessage: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6072,7 +6113,7 @@ export interface operations {
     sendBatch: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6102,7 +6143,7 @@ export interface operations {
     getMessage: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -6116,7 +6157,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6130,7 +6171,7 @@ export interface operations {
     redactMessage: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6144,7 +6185,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6156,7 +6197,7 @@ export interface operations {
     editMessage: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6168,7 +6209,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description RFC 7396: an absent field stays, null removes, attributes are merged in depth. */
+        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["MessageEdit"];
@@ -6176,7 +6217,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6190,7 +6231,7 @@ export interface operations {
     pinMessage: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6204,7 +6245,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6216,7 +6257,7 @@ export interface operations {
     unpinMessage: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6230,7 +6271,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6242,11 +6283,11 @@ export interface operations {
     listReactions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6260,7 +6301,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6274,7 +6315,7 @@ export interface operations {
     react: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6290,7 +6331,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6302,7 +6343,7 @@ export interface operations {
     unreact: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6318,7 +6359,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6330,7 +6371,7 @@ export interface operations {
     reportMessage: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6348,7 +6389,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Begun. */
+            /** @description Accepted. The work continues in the background. */
             202: {
                 headers: {
                     [name: string]: unknown;
@@ -6360,11 +6401,11 @@ export interface operations {
     listRevisions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6378,7 +6419,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6392,7 +6433,7 @@ export interface operations {
     getMessageStatus: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -6406,7 +6447,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6420,7 +6461,7 @@ export interface operations {
     listPins: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -6432,7 +6473,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6446,11 +6487,11 @@ export interface operations {
     listReceipts: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6462,7 +6503,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6476,7 +6517,7 @@ export interface operations {
     putReceipt: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6492,7 +6533,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6504,7 +6545,7 @@ export interface operations {
     listRedactions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -6516,7 +6557,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6530,7 +6571,7 @@ export interface operations {
     redactAllOf: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6546,7 +6587,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Begun. */
+            /** @description Accepted. The work continues in the background. */
             202: {
                 headers: {
                     [name: string]: unknown;
@@ -6558,7 +6599,7 @@ export interface operations {
     putRoomSettings: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6574,7 +6615,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6586,9 +6627,9 @@ export interface operations {
     streamRoom: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description The messages behind this seq. */
+                /** @description Return the messages after this seq. */
                 after?: components["parameters"]["query-after"];
             };
             header?: never;
@@ -6600,7 +6641,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6614,11 +6655,11 @@ export interface operations {
     listThreads: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6630,7 +6671,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6644,11 +6685,11 @@ export interface operations {
     getThread: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6662,7 +6703,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6676,7 +6717,7 @@ export interface operations {
     readThread: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6694,7 +6735,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6719,7 +6760,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6731,23 +6772,23 @@ export interface operations {
     search: {
         parameters: {
             query: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description Words that a message must all have, in any case and with any accents; those in double quotes side by side. */
+                /** @description Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes. */
                 q: components["parameters"]["query-q-of-search"];
-                /** @description Only this room, which may be any that the caller can read. */
+                /** @description Search only this room. It can be any room that the caller may read. */
                 room?: components["parameters"]["query-room-of-search"];
-                /** @description Only messages of this user. */
+                /** @description Only messages sent by this user. */
                 sender?: components["parameters"]["query-sender"];
                 /** @description Only messages sent before this time. */
                 before?: components["parameters"]["query-before-of-search"];
                 /** @description Only messages sent at this time or later. */
                 after?: components["parameters"]["query-after-of-search"];
-                /** @description `best`: short messages and those that have the words often come first. */
+                /** @description The order of the results. `best` prefers short messages and messages that contain the words often. */
                 order?: components["parameters"]["query-order"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6756,7 +6797,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6770,11 +6811,11 @@ export interface operations {
     listServices: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
             };
             header?: never;
@@ -6783,7 +6824,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6797,13 +6838,13 @@ export interface operations {
     getService: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description `true`: leave out the instances that are `critical`. */
+                /** @description If `true`, leave out the instances that are `critical`. */
                 healthy?: components["parameters"]["query-healthy"];
-                /** @description Of an earlier answer: wait up to `wait_ms` for the service to change after it. */
+                /** @description The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it. */
                 position?: components["parameters"]["query-position-of-getService"];
-                /** @description Where there is nothing yet, wait so long for it. */
+                /** @description How many milliseconds to wait if there is nothing to return yet. */
                 wait_ms?: components["parameters"]["query-wait_ms"];
             };
             header?: never;
@@ -6815,7 +6856,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6829,7 +6870,7 @@ export interface operations {
     putInstance: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6847,7 +6888,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6861,7 +6902,7 @@ export interface operations {
     deleteInstance: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6875,7 +6916,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6887,9 +6928,9 @@ export interface operations {
     listSessions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description Whose; the caller's without it. Those of others are for admins and root. */
+                /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
                 user?: components["parameters"]["query-user"];
             };
             header?: never;
@@ -6898,7 +6939,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6912,7 +6953,7 @@ export interface operations {
     signIn: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6939,7 +6980,7 @@ export interface operations {
     signOut: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -6948,7 +6989,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6960,9 +7001,9 @@ export interface operations {
     endSession: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description Whose; the caller's without it. Those of others are for admins and root. */
+                /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
                 user?: components["parameters"]["query-user"];
             };
             header?: never;
@@ -6974,7 +7015,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6986,11 +7027,11 @@ export interface operations {
     streamAll: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description Everything behind it; without it, from now on. */
+                /** @description Return the events after this position. By default, only new events are returned. */
                 position?: components["parameters"]["query-position"];
-                /** @description Up to 500 users whose `presence` events are to come too. */
+                /** @description Also deliver the `presence` events of these users (at most 500). */
                 presence?: components["parameters"]["query-presence"];
             };
             header?: never;
@@ -6999,7 +7040,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7013,13 +7054,13 @@ export interface operations {
     sync: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description Everything behind it; without it, from now on. */
+                /** @description Return the events after this position. By default, only new events are returned. */
                 position?: components["parameters"]["query-position"];
-                /** @description Where there is nothing yet, wait so long for it. */
+                /** @description How many milliseconds to wait if there is nothing to return yet. */
                 wait_ms?: components["parameters"]["query-wait_ms"];
-                /** @description Up to 500 users whose `presence` events are to come too. */
+                /** @description Also deliver the `presence` events of these users (at most 500). */
                 presence?: components["parameters"]["query-presence"];
             };
             header?: never;
@@ -7028,7 +7069,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7042,7 +7083,7 @@ export interface operations {
     transact: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7055,7 +7096,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7069,7 +7110,7 @@ export interface operations {
     getUnread: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7078,7 +7119,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7092,15 +7133,15 @@ export interface operations {
     listUsers: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description At most so many. */
+                /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
-                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
-                /** @description This user; may be there several times. The answer has those that there are, and no further page. */
+                /** @description A user name to look up. May be repeated. Unknown users are left out, and the response has only one page. */
                 name?: components["parameters"]["query-name"];
-                /** @description The user with this id; the same, also together with `name`. */
+                /** @description A user id to look up. Works like `name`, and can be combined with it. */
                 id?: components["parameters"]["query-id"];
             };
             header?: never;
@@ -7109,7 +7150,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7123,7 +7164,7 @@ export interface operations {
     createUser: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7150,7 +7191,7 @@ export interface operations {
     getUser: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7162,7 +7203,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7176,7 +7217,7 @@ export interface operations {
     deleteUser: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7188,7 +7229,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -7200,7 +7241,7 @@ export interface operations {
     updateUser: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7210,7 +7251,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description RFC 7396: an absent field stays, null removes, attributes are merged in depth. */
+        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["UserPatch"];
@@ -7218,7 +7259,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7232,7 +7273,7 @@ export interface operations {
     listIdentities: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7244,7 +7285,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7258,7 +7299,7 @@ export interface operations {
     addIdentity: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7274,7 +7315,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -7286,11 +7327,11 @@ export interface operations {
     removeIdentity: {
         parameters: {
             query: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description The claim `iss` of its tokens. */
+                /** @description The `iss` claim of the identity's JWTs. */
                 issuer: components["parameters"]["query-issuer"];
-                /** @description The claim `sub`. */
+                /** @description The `sub` claim of the identity's JWTs. */
                 subject: components["parameters"]["query-subject"];
             };
             header?: never;
@@ -7302,7 +7343,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -7314,7 +7355,7 @@ export interface operations {
     setPassword: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7330,7 +7371,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Done; there is nothing to say. */
+            /** @description Success, with no body. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -7342,7 +7383,7 @@ export interface operations {
     allowPassword: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7368,7 +7409,7 @@ export interface operations {
     openSession: {
         parameters: {
             query?: {
-                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
             };
             header?: never;
@@ -7398,7 +7439,7 @@ export interface operations {
     openSocket: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
