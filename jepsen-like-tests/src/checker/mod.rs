@@ -76,7 +76,7 @@ pub trait Checker: Send + Sync {
 pub struct Verdict {
     pub checker: &'static str,
     pub about: &'static str,
-    /// The result of [`Checker::needs`].
+    /// The result of [`Checker::required_counts`].
     #[serde(skip)]
     pub needs: &'static [&'static str],
     #[serde(flatten)]

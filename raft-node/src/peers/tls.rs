@@ -3,7 +3,7 @@
 //! the validity dates. The peer handshake that follows checks the name, because it knows which node to expect.
 //!
 //! TLS sessions are not resumed, because a certificate that has expired meanwhile would go unnoticed. The connections
-//! that a failover needs are opened in advance (`failover::ready`), so a failover does not wait for handshakes.
+//! that a failover needs are opened in advance (`failover::preconnect`), so a failover does not wait for handshakes.
 
 mod open_links;
 

@@ -55,7 +55,7 @@ pub fn certificate_info(certificate: &CertificateDer<'_>) -> Result<CertificateI
 /// Returns the facts of the chain's first certificate, but with the earliest expiry in the whole chain.
 ///
 /// # Errors
-/// Fails like [`facts`], or if the chain is empty.
+/// Fails like [`certificate_info`], or if the chain is empty.
 pub fn chain_info(chain: &[CertificateDer<'_>]) -> Result<CertificateInfo, String> {
     let all = chain.iter().map(certificate_info).collect::<Result<Vec<_>, _>>()?;
     let expires_s = all.iter().map(|facts| facts.expires_s).min();
@@ -69,7 +69,7 @@ pub fn chain_info(chain: &[CertificateDer<'_>]) -> Result<CertificateInfo, Strin
 /// Builds the certificate for the client port from the contents of the certificate and key files.
 ///
 /// # Errors
-/// Fails like [`certified`] and [`facts`].
+/// Fails like [`certified_key`] and [`certificate_info`].
 pub fn load_client_port_certificate(cert: &[u8], key: &[u8]) -> Result<Loaded<CertifiedKey>, String> {
     let value = certified_key(cert, key)?;
     Ok(Loaded {
