@@ -82,7 +82,8 @@ fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Top
     Ok(changes.chain(remainders.map(Topic::Remainder)).collect())
 }
 
-/// Returns the topics of a command's changes. The topics of records, services and elections come from [`super::name`].
+/// Returns the topics of a command's changes. The topics of records, services and elections come from
+/// [`super::record_name`].
 pub(crate) fn topics(outcome: &Outcome) -> impl Iterator<Item = Topic> {
     let events = outcome.events.iter().map(|event| {
         let kind = kind_from_journal(event.touched()).unwrap_or_else(|| kind_in_room(&event.body));
