@@ -11,9 +11,10 @@ use crate::render::message_cache::MessageCache;
 use crate::streams::feed::tails::Tails;
 use crate::streams::user_feed::encode::ENCODING;
 
-/// The service, and the state that only this API needs. It dereferences to the service.
+/// The service, and the state that only this API needs. It dereferences to the service. Code that needs none of the
+/// other fields takes the [`Service`] instead.
 pub(crate) struct App {
-    service: Arc<Service>,
+    pub(crate) service: Arc<Service>,
     pub(crate) tails: Arc<Tails>,
     pub(crate) message_cache: MessageCache,
     pub(crate) hub: Arc<Hub>,

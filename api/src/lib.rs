@@ -29,7 +29,7 @@ pub use crate::http::problem::code_name;
 pub use crate::released::*;
 pub use crate::routes::router;
 pub use crate::server::cors::origin_of;
-pub use crate::server::{serve, serve_tls};
+pub use crate::server::{serve, serve_tls, serve_with};
 pub use quorate_service::auth::accounts::{Accounts, SESSION_TTL_MS};
 pub use quorate_service::auth::issuers::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
 pub use quorate_service::auth::token::{ROOT_TOKEN_CHARS_MIN, RootToken};

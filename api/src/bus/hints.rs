@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use futures::future::select_all;
+use quorate_service::Service;
 use quorate_service::push::query_at_least;
 use quorate_service::replica::Level;
 use quorate_state_machine::Topic;
 use quorate_state_machine::feeds::changes::GetFollowerTopics;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
-
-use crate::app::App;
 
 /// If the last check of the change feed is this long ago, any write wakes the long poll or hook, even an irrelevant
 /// one. It can then advance its position past irrelevant changes before they expire from the journal.
@@ -29,10 +28,10 @@ pub(super) struct Hints {
 
 impl Hints {
     /// Subscribes to writes. Call it before the first check, so that no change is missed in between.
-    pub(super) fn new(app: &App, follower: GetFollowerTopics) -> Self {
+    pub(super) fn new(service: &Service, follower: GetFollowerTopics) -> Self {
         Self {
             follower,
-            writes: subscribe(app, Topic::Journal),
+            writes: subscribe(service, Topic::Journal),
             topics: Vec::new(),
             receivers: Vec::new(),
             checked_at: Instant::now(),
@@ -52,15 +51,15 @@ impl Hints {
     }
 
     /// Waits until a write since the last check may have added a relevant change. Cancel safe.
-    pub(super) async fn next(&mut self, app: &App) {
+    pub(super) async fn next(&mut self, service: &Service) {
         if self.receivers.iter().any(has_changed) {
             return;
         }
         // If the queue or the room was deleted, the next check reports that.
-        let topics = query_at_least(&app.replica, self.follower.clone(), Level::Local, None).await;
+        let topics = query_at_least(&service.replica, self.follower.clone(), Level::Local, None).await;
         let topics = topics.unwrap_or_else(|_| vec![Topic::Journal]);
         if topics != self.topics {
-            self.receivers = topics.iter().map(|topic| subscribe(app, *topic)).collect();
+            self.receivers = topics.iter().map(|topic| subscribe(service, *topic)).collect();
             self.topics = topics;
             // The new receivers missed any writes since the last check, so return at once if there were some.
             if self.has_any_write() {
@@ -82,8 +81,8 @@ impl Hints {
     }
 }
 
-fn subscribe(app: &App, topic: Topic) -> watch::Receiver<u64> {
-    let mut receiver = app.replica.watch(topic);
+fn subscribe(service: &Service, topic: Topic) -> watch::Receiver<u64> {
+    let mut receiver = service.replica.watch(topic);
     receiver.mark_unchanged();
     receiver
 }

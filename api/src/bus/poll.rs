@@ -56,7 +56,7 @@ impl<'a> Poll<'a> {
                 &call.app,
                 follower(call).unwrap_or(GetFollowerTopics::Feed(ChangeSelector::default())),
             ),
-            end: feed::shutdown_or_revoked(&call.app, caller),
+            end: feed::shutdown_or_revoked(&call.app.service, caller),
             until: Instant::now() + Duration::from_millis(wait_ms),
             has_permit: false,
         }

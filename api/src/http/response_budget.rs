@@ -8,9 +8,9 @@ use axum::response::Response;
 use bytes::Bytes;
 use http::HeaderMap;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use quorate_service::Service;
 use quorate_service::admission::budget::{Budget, Share};
 
-use crate::app::App;
 use crate::http::credentials;
 use crate::http::problem::Problem;
 
@@ -37,9 +37,13 @@ pub(crate) fn uncounted_bytes(response: &Response) -> usize {
 }
 
 /// Counts the response against its caller's share of the budget. Fails if the budget has no space for it.
-pub(crate) async fn count_response(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
-    let share = credentials::share_for(app, headers, uncounted_bytes(&response)).await;
-    count_in(&app.responses, share, response)
+pub(crate) async fn count_response(
+    service: &Service,
+    headers: &HeaderMap,
+    response: Response,
+) -> Result<Response, Problem> {
+    let share = credentials::share_for(service, headers, uncounted_bytes(&response)).await;
+    count_in(&service.responses, share, response)
 }
 
 fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Problem> {

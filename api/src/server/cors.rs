@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{HeaderName, HeaderValue, Method, header};
+use quorate_service::Service;
 use reqwest::Url;
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
-use crate::app::App;
 use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM};
 
 /// How long a browser may cache a preflight response. This is Chromium's maximum.
@@ -38,12 +38,12 @@ const EXPOSED: [HeaderName; 16] = [
 ];
 
 /// Returns the CORS layer, or `None` if cross-origin requests are not allowed.
-pub(crate) fn layer(app: &Arc<App>) -> Option<CorsLayer> {
-    if !app.accounts.enforced {
+pub(crate) fn layer(service: &Service) -> Option<CorsLayer> {
+    if !service.accounts.enforced {
         return None;
     }
-    let given: BTreeSet<String> = app.accounts.cors_origins.iter().cloned().collect();
-    let replica = Arc::clone(&app.replica);
+    let given: BTreeSet<String> = service.accounts.cors_origins.iter().cloned().collect();
+    let replica = Arc::clone(&service.replica);
     // Allow the nodes' own origins, so that a page served by one node can fail over to another.
     let may_ask = move |origin: &HeaderValue, _: &http::request::Parts| {
         let Ok(asks) = origin.to_str() else { return false };

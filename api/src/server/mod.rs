@@ -17,6 +17,7 @@ use futures::future::BoxFuture;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
+use quorate_service::Service;
 use quorate_service::admission::client_address::RemoteAddr;
 use quorate_service::config::{ApiConfig, Limits};
 use quorate_service::metrics::GaugeGuard;
@@ -28,7 +29,7 @@ use tokio::time::Instant;
 use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use tower::Service;
+use tower::Service as _;
 
 use crate::app::App;
 use crate::routes;
@@ -77,7 +78,8 @@ pub async fn serve(
     config: ApiConfig,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    serve_on(listener, None, replica, config, shutdown).await
+    let service = Service::start(replica, config);
+    serve_with(listener, None, service, Router::new(), shutdown).await
 }
 
 /// Serves the API over TLS. The handshake has the same time-out as the headers of a request.
@@ -91,23 +93,32 @@ pub async fn serve_tls(
     config: ApiConfig,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    serve_on(listener, Some(Arc::new(tls)), replica, config, shutdown).await
+    let service = Service::start(replica, config);
+    serve_with(listener, Some(tls), service, Router::new(), shutdown).await
 }
 
-async fn serve_on(
+/// Serves the API and `other_routes` on one listener. `other_routes` are the routes of other protocols that use the same
+/// `service`, so all protocols share its limits, its audit and the limit on connections.
+///
+/// # Errors
+/// The same as for [`serve`].
+///
+/// # Panics
+/// Panics if `other_routes` has a route of this API or a top-level fallback, or if `service` has been served before.
+pub async fn serve_with(
     listener: TcpListener,
-    tls: Option<Arc<ServerTls>>,
-    replica: SharedReplica,
-    config: ApiConfig,
+    tls: Option<ServerTls>,
+    service: Arc<Service>,
+    other_routes: Router,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    let app = App::new(quorate_service::Service::start(replica, config));
+    let app = App::new(service);
     let server = Server {
-        router: routes::build(Arc::clone(&app)),
+        router: routes::build(Arc::clone(&app)).merge(other_routes),
         permits: Arc::new(Semaphore::new(app.limits.connections_max)),
         connections: TaskTracker::new(),
         force_close: CancellationToken::new(),
-        tls,
+        tls: tls.map(Arc::new),
         app,
     };
     let mut shutdown = std::pin::pin!(shutdown);
@@ -161,7 +172,7 @@ struct Server {
 
 impl Server {
     fn accept(&self, socket: TcpStream, peer: SocketAddr) {
-        let Ok(place) = Arc::clone(&self.permits).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
             self.app.metrics.connections_cut.with_label_values(&["too_many"]).inc();
             // Best effort, without waiting: the response fits into the empty socket buffer. A TLS client could not read
             // it, so skip it if TLS is required.
@@ -179,13 +190,13 @@ impl Server {
             tracing::debug!(%error, %peer, "failed to set TCP_NODELAY");
         }
         let connection = run(
-            Arc::clone(&self.app),
+            Arc::clone(&self.app.service),
             self.router.clone(),
             self.tls.clone(),
             socket,
             peer,
             self.force_close.clone(),
-            place,
+            permit,
         );
         self.connections.spawn(connection);
     }
@@ -209,33 +220,33 @@ impl Server {
 }
 
 async fn run(
-    app: Arc<App>,
+    service: Arc<Service>,
     router: Router,
     tls: Option<Arc<ServerTls>>,
     socket: TcpStream,
     peer: SocketAddr,
-    cut: CancellationToken,
-    _place: OwnedSemaphorePermit,
+    force_close: CancellationToken,
+    _permit: OwnedSemaphorePermit,
 ) {
-    let _counted = GaugeGuard::new(&app.metrics.connections);
-    let mut socket = StallTimeout::new(socket, app.limits.write_stall_timeout);
-    let errand = socket.callback();
-    let line = match tls {
+    let _counted = GaugeGuard::new(&service.metrics.connections);
+    let mut socket = StallTimeout::new(socket, service.limits.write_stall_timeout);
+    let socket_setup = socket.callback();
+    let stream = match tls {
         None => Either::Left(socket),
         Some(tls) => {
             let received = tokio::select! {
-                received = tokio::time::timeout(app.limits.header_read_timeout, tls.accept(socket)) => received,
-                () = app.closing.cancelled() => return,
+                received = tokio::time::timeout(service.limits.header_read_timeout, tls.accept(socket)) => received,
+                () = service.closing.cancelled() => return,
             };
             let refused = match received {
-                Ok(Ok(line)) => Ok(line),
+                Ok(Ok(stream)) => Ok(stream),
                 Ok(Err(refused)) => Err(refused.0),
                 Err(_) => Err("tls_timeout"),
             };
             match refused {
-                Ok(line) => line,
+                Ok(stream) => stream,
                 Err(reason) => {
-                    app.metrics.connections_cut.with_label_values(&[reason]).inc();
+                    service.metrics.connections_cut.with_label_values(&[reason]).inc();
                     return;
                 }
             }
@@ -243,13 +254,13 @@ async fn run(
     };
     let activity = Activity::new();
     let upgrade = Upgrade::default();
-    let io = WatchedStream::new(line, Arc::clone(&activity));
-    let service = {
+    let io = WatchedStream::new(stream, Arc::clone(&activity));
+    let handler = {
         let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
         service_fn(move |request: http::Request<hyper::body::Incoming>| {
-            let at_work = activity.request();
+            let active = activity.request();
             if request.uri().path() == "/v1/stream" {
-                errand.get_or_init(|| set_user_timeout);
+                socket_setup.get_or_init(|| set_user_timeout);
             }
             // A router is always ready, so there is no need to call `poll_ready`.
             let mut request = request.map(Body::new);
@@ -259,32 +270,32 @@ async fn run(
             async move {
                 answered
                     .await
-                    .map(|answer| answer.map(|body| WatchedBody { body, _active: at_work }))
+                    .map(|answer| answer.map(|body| WatchedBody { body, _active: active }))
             }
         })
     };
-    let builder = protocols(&app.limits);
-    let mut connection = std::pin::pin!(builder.serve_connection_with_upgrades(TokioIo::new(io), service));
+    let builder = protocols(&service.limits);
+    let mut connection = std::pin::pin!(builder.serve_connection_with_upgrades(TokioIo::new(io), handler));
     let mut is_closing = false;
     loop {
         tokio::select! {
             ended = connection.as_mut() => {
                 if let Err(error) = ended {
                     if let Some(reason) = activity.flooded() {
-                        app.metrics.connections_cut.with_label_values(&[reason]).inc();
+                        service.metrics.connections_cut.with_label_values(&[reason]).inc();
                     }
                     tracing::debug!(%error, %peer, "a connection failed");
                     return;
                 }
                 break;
             }
-            () = app.closing.cancelled(), if !is_closing => {
+            () = service.closing.cancelled(), if !is_closing => {
                 is_closing = true;
                 connection.as_mut().graceful_shutdown();
             }
-            () = cut.cancelled() => return,
-            reason = wait_for_timeout(&activity, &app.limits) => {
-                app.metrics.connections_cut.with_label_values(&[reason]).inc();
+            () = force_close.cancelled() => return,
+            reason = wait_for_timeout(&activity, &service.limits) => {
+                service.metrics.connections_cut.with_label_values(&[reason]).inc();
                 return;
             }
         }
@@ -294,7 +305,7 @@ async fn run(
     if let Some(socket) = upgrade.take() {
         tokio::select! {
             () = socket => {}
-            () = cut.cancelled() => {}
+            () = force_close.cancelled() => {}
         }
     }
 }

@@ -5,13 +5,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_service::Service;
 use quorate_service::auth::revocation::session_ended;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
 use quorate_state_machine::{
     AbandonLock, Caller, Conditions, Envelope, GetWait, LockId, LockWait, Position, Revision, SpaceId, Topic, WaiterId,
 };
 
-use crate::app::App;
 use crate::http::request::Call;
 use crate::streams::feed;
 
@@ -35,7 +35,7 @@ const IN_TRANSIT_MAX: Duration = Duration::from_secs(2);
 /// removes the request from the lock's queue. This never affects a retry: a request that was repeated with the same
 /// idempotency key is not removed.
 pub(crate) struct Waiter {
-    app: Arc<App>,
+    service: Arc<Service>,
     lock: String,
     id: WaiterId,
     request_id: String,
@@ -51,7 +51,7 @@ pub(crate) struct Waiter {
 impl Waiter {
     pub(crate) fn new(call: &Call, lock: &str, has_key: bool, deadline: Instant) -> Self {
         Self {
-            app: Arc::clone(&call.app),
+            service: Arc::clone(&call.app.service),
             lock: lock.to_owned(),
             id: WaiterId(rand::random()),
             request_id: call.request_id.clone(),
@@ -117,15 +117,15 @@ impl Waiter {
         // A request that is not known to be in the log may still arrive there later, over another connection. In that
         // case, send the abandon command a second time, once the request can no longer be in transit.
         let again_at = self.since.is_none().then_some(self.in_transit_until);
-        let app = Arc::clone(&self.app);
+        let service = Arc::clone(&self.service);
         runtime.spawn(async move {
             if !grace.is_zero() {
                 tokio::time::sleep(grace).await;
             }
-            abandon(&app, envelope.clone()).await;
+            abandon(&service, envelope.clone()).await;
             if let Some(until) = again_at {
                 tokio::time::sleep_until(until.into()).await;
-                abandon(&app, envelope).await;
+                abandon(&service, envelope).await;
             }
         });
     }
@@ -141,14 +141,14 @@ impl Drop for Waiter {
 
 /// Proposes the command that removes a request from a lock's queue, until it succeeds or times out. Retrying is safe,
 /// because removing a request twice, or one that was never queued, changes nothing.
-async fn abandon(app: &App, envelope: Envelope) {
+async fn abandon(service: &Service, envelope: Envelope) {
     let until = Instant::now() + ABANDON_TIMEOUT;
     loop {
         let options = WriteOptions {
             deadline: until.min(Instant::now() + ABANDON_ATTEMPT_TIMEOUT),
             redirect: false,
         };
-        let proposed = app.replica.write(envelope.clone(), options);
+        let proposed = service.replica.write(envelope.clone(), options);
         let error = match tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed).await {
             Ok(Ok(_)) => return,
             // Stop retrying. Once this node is gone, the leader removes its requests from the lock queues.
@@ -190,29 +190,29 @@ pub(crate) enum WaitOutcome {
 
 /// Waits until a queued lock request has an outcome. The request must be in the lock's queue at `position`.
 pub(crate) async fn wait_for_outcome(
-    app: &Arc<App>,
+    service: &Arc<Service>,
     caller: &Caller,
     lock: LockId,
     since: Revision,
     position: Position,
     deadline: Instant,
 ) -> WaitEnd {
-    let mut shutdown = feed::shutdown(app);
-    let mut revoked = session_ended(app, caller);
-    let mut hints = app.replica.watch(Topic::Lock(lock));
+    let mut shutdown = feed::shutdown(service);
+    let mut revoked = session_ended(service, caller);
+    let mut hints = service.replica.watch(Topic::Lock(lock));
     loop {
         // Clear the change notification before the query. The query sees earlier changes, and later changes wake this
         // task, so none is missed.
         hints.mark_unchanged();
         let options = ReadOptions {
-            deadline: deadline.min(Instant::now() + app.limits.request_timeout),
+            deadline: deadline.min(Instant::now() + service.limits.request_timeout),
             // A single log entry grants or drops a queued lock request. So a local read is enough, once this node's
             // state contains the request.
             level: Level::Local,
             min_position: Some(position),
         };
         let answered = tokio::select! {
-            answered = app.replica.ask(Caller::Root, GetWait { lock, since }, options) => answered,
+            answered = service.replica.ask(Caller::Root, GetWait { lock, since }, options) => answered,
             () = &mut shutdown => return WaitEnd::ShuttingDown,
             () = &mut revoked => return WaitEnd::Revoked,
             () = tokio::time::sleep_until(deadline.into()) => return WaitEnd::TimedOut,

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use axum::response::Response;
 use futures::future::BoxFuture;
+use quorate_service::Service;
 use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
 use quorate_state_machine::{Caller, Code, Position, Topic, TypedQuery};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::app::App;
 use crate::http::credentials;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
@@ -45,12 +45,12 @@ pub(crate) enum WakeReason {
 }
 
 impl Watch {
-    pub(crate) fn new(app: &Arc<App>, caller: &Caller, topic: Topic) -> Self {
-        let mut hints = app.replica.watch(topic);
+    pub(crate) fn new(service: &Arc<Service>, caller: &Caller, topic: Topic) -> Self {
+        let mut hints = service.replica.watch(topic);
         hints.mark_unchanged();
         Self {
             hints,
-            end: feed::shutdown_or_revoked(app, caller),
+            end: feed::shutdown_or_revoked(service, caller),
         }
     }
 
@@ -84,9 +84,9 @@ where
     Q: TypedQuery + Clone + Send + Sync + 'static,
     Q::Answer: Send,
 {
-    let (app, caller, level) = (Arc::clone(&call.app), intent.caller()?, intent.options.level);
-    let place = credentials::acquire_permit(&app, Class::Stream, &call.parts.headers).await?;
-    let watch = Watch::new(&app, &caller, subject.topic);
+    let (service, caller, level) = (Arc::clone(&call.app.service), intent.caller()?, intent.options.level);
+    let place = credentials::acquire_permit(&service, Class::Stream, &call.parts.headers).await?;
+    let watch = Watch::new(&service, &caller, subject.topic);
     let (first, position) = match call.read(intent, subject.query.clone()).await {
         Ok(read) => (Some(read.answer), read.position),
         Err(problem) => match (problem.refusal_code(), problem.position()) {
@@ -94,9 +94,12 @@ where
             _ => return Err(problem),
         },
     };
-    let (outlet, body, _) = outlet::channel(app.limits.slow_consumer_after, app.metrics.events_delivered.clone());
+    let (outlet, body, _) = outlet::channel(
+        service.limits.slow_consumer_after,
+        service.metrics.events_delivered.clone(),
+    );
     let mut run = WatchStream {
-        app,
+        service,
         caller,
         level,
         subject,
@@ -113,7 +116,7 @@ where
 }
 
 struct WatchStream<Q: TypedQuery> {
-    app: Arc<App>,
+    service: Arc<Service>,
     caller: Caller,
     /// The read level that the client requested.
     level: Level,
@@ -128,7 +131,7 @@ struct WatchStream<Q: TypedQuery> {
 impl<Q: TypedQuery + Clone> WatchStream<Q> {
     async fn follow(&mut self, mut watch: Watch, first: Option<Q::Answer>) -> Result<Infallible, End> {
         self.emit(first).await?;
-        let mut due = Instant::now() + self.app.limits.bookmark_interval;
+        let mut due = Instant::now() + self.service.limits.bookmark_interval;
         loop {
             let woken = tokio::select! {
                 woken = watch.wait(due) => woken,
@@ -154,7 +157,7 @@ impl<Q: TypedQuery + Clone> WatchStream<Q> {
             if woken == WakeReason::Time {
                 self.outlet.write(self.position, sse::keep_alive);
                 self.outlet.flush().await?;
-                due = Instant::now() + self.app.limits.bookmark_interval;
+                due = Instant::now() + self.service.limits.bookmark_interval;
             }
         }
     }
@@ -162,12 +165,12 @@ impl<Q: TypedQuery + Clone> WatchStream<Q> {
     /// Reads the subject. Returns `Ok(None)` if this node cannot serve the read right now.
     async fn read(&self, level: Level) -> Result<Option<(Option<Q::Answer>, Position)>, End> {
         let options = ReadOptions {
-            deadline: deadline_within(self.app.limits.request_timeout),
+            deadline: deadline_within(self.service.limits.request_timeout),
             level,
             min_position: Some(self.position),
         };
         let question = self.subject.query.clone();
-        match self.app.replica.ask(self.caller.clone(), question, options).await {
+        match self.service.replica.ask(self.caller.clone(), question, options).await {
             Ok(answered) => {
                 let position = position_of(&answered);
                 let answer = match answered.answer {
@@ -184,7 +187,7 @@ impl<Q: TypedQuery + Clone> WatchStream<Q> {
 
     async fn emit(&mut self, answer: Option<Q::Answer>) -> Result<(), End> {
         let (rev, data) = match answer {
-            Some(answer) => (self.subject.render)(answer, self.app.replica.status().elapsed_ms),
+            Some(answer) => (self.subject.render)(answer, self.service.replica.status().elapsed_ms),
             None => (0, self.subject.absent.clone().ok_or(End::Silent)?),
         };
         if self.sent_rev.replace(rev) != Some(rev) {

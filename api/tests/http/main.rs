@@ -31,6 +31,7 @@ mod messages;
 mod names;
 mod notifications;
 mod openapi;
+mod other_protocol;
 mod outages;
 #[cfg(target_os = "linux")]
 mod peak_memory;

@@ -54,7 +54,7 @@ impl TestServer {
     }
 
     /// Sends the bytes and reads until the node closes; a reset counts as closed.
-    async fn exchange(&self, bytes: &[u8]) -> String {
+    pub(crate) async fn exchange(&self, bytes: &[u8]) -> String {
         let mut socket = self.connect().await;
         // The node may close before it has read everything.
         let _ = socket.write_all(bytes).await;

@@ -4,8 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use http::Method;
-
-use crate::app::App;
+use quorate_service::Service;
 
 /// A finished request, as the metrics and the log record it.
 pub(crate) struct AccessLog {
@@ -17,14 +16,14 @@ pub(crate) struct AccessLog {
 }
 
 impl AccessLog {
-    pub(crate) fn record(&self, app: &App, id: impl fmt::Display, caller: &str) {
+    pub(crate) fn record(&self, service: &Service, id: impl fmt::Display, caller: &str) {
         let Self {
             route,
             method,
             status,
             took,
         } = *self;
-        app.metrics.record_response(route, method, status, took);
+        service.metrics.record_response(route, method, status, took);
         let ms = took.as_secs_f64() * 1000.0;
         // Every 5xx is logged as a warning, including the 503 and 504 of a node without a leader. Health probes are
         // exempt, because they repeat constantly and 503 is a normal result for them.

@@ -6,11 +6,11 @@ use std::time::Duration;
 use http::header::{self, HeaderName, HeaderValue};
 use http::request::Parts;
 use http::{HeaderMap, Method};
+use quorate_service::Service;
 use quorate_service::admission::rate_limit::Verdict;
 
 use super::access_log::{AccessLog, method_label};
 use super::user_rate::USER_POLICY;
-use crate::app::App;
 use crate::http::header_names::{X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER, position_header};
 use crate::http::headers;
 use crate::http::operation::{Operation, RatePolicy, RouteKind};
@@ -75,8 +75,8 @@ impl RequestMeta {
     }
 
     /// Adds the headers that every response has, including errors.
-    pub(super) fn add_common_headers(&self, app: &App, headers: &mut HeaderMap) {
-        let status = app.replica.status();
+    pub(super) fn add_common_headers(&self, service: &Service, headers: &mut HeaderMap) {
+        let status = service.replica.status();
         headers.insert(X_REQUEST_ID, self.request_id.clone());
         headers.insert(X_NODE, HeaderValue::from(status.node));
         headers.insert(
@@ -99,7 +99,7 @@ impl RequestMeta {
 
     /// Records the request in the log and metrics. Message texts, passwords and error details, which may quote them,
     /// are never logged.
-    pub(super) fn record(&self, app: &App, status: u16, took: Duration) {
+    pub(super) fn record(&self, service: &Service, status: u16, took: Duration) {
         let noted = AccessLog {
             route: self.route,
             method: method_label(&self.method),
@@ -111,7 +111,7 @@ impl RequestMeta {
             .caller
             .as_ref()
             .map_or("root", |caller| caller.to_str().unwrap_or("(not ASCII)"));
-        noted.record(app, id, caller);
+        noted.record(service, id, caller);
     }
 }
 

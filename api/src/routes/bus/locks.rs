@@ -168,7 +168,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
         }
     };
     waiter.set_since(since);
-    match lock_wait::wait_for_outcome(&call.app, &caller, id, since, position, deadline).await {
+    match lock_wait::wait_for_outcome(&call.app.service, &caller, id, since, position, deadline).await {
         WaitEnd::Decided { wait, position } => {
             waiter.answered();
             match wait {

@@ -127,7 +127,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
         intent.wait_for(seen);
     }
     let until = Instant::now() + Duration::from_millis(wait_ms);
-    let mut watch = Watch::new(&call.app, &intent.caller()?, Topic::service(&asked.service));
+    let mut watch = Watch::new(&call.app.service, &intent.caller()?, Topic::service(&asked.service));
     let mut read = call.read(intent.clone(), asked.clone()).await?;
     if let Some(seen) = seen.filter(|seen| wait_ms > 0 && read.answer.rev <= seen.revision) {
         call.begin_long_poll().await?;

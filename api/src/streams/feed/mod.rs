@@ -25,6 +25,7 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use futures::future::BoxFuture;
+use quorate_service::Service;
 use quorate_service::admission::budget::{Events, LARGE_BYTES, Share};
 use quorate_service::admission::caller_permits::WorkPermit;
 use quorate_service::admission::concurrency::Permit;
@@ -110,7 +111,7 @@ impl Feed {
                 rate_key: self.rate_key,
                 bookmarked: None,
                 items: FIRST_ITEMS,
-                shutdown: shutdown_or_revoked(&self.app, &self.caller),
+                shutdown: shutdown_or_revoked(&self.app.service, &self.caller),
                 room_id: self.room_id,
                 follower: self
                     .app
@@ -132,9 +133,9 @@ impl Feed {
     }
 }
 
-pub(crate) fn shutdown(app: &App) -> BoxFuture<'static, ()> {
-    let closing = app.closing.clone();
-    let shutting_down = app.replica.shutting_down();
+pub(crate) fn shutdown(service: &Service) -> BoxFuture<'static, ()> {
+    let closing = service.closing.clone();
+    let shutting_down = service.replica.shutting_down();
     Box::pin(async move {
         tokio::select! {
             () = closing.cancelled() => {}
@@ -144,8 +145,8 @@ pub(crate) fn shutdown(app: &App) -> BoxFuture<'static, ()> {
 }
 
 /// Returns a future that completes when the node shuts down or the caller's session ends.
-pub(crate) fn shutdown_or_revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
-    let (shutdown, revoked) = (shutdown(app), session_ended(app, caller));
+pub(crate) fn shutdown_or_revoked(service: &Arc<Service>, caller: &Caller) -> BoxFuture<'static, ()> {
+    let (shutdown, revoked) = (shutdown(service), session_ended(service, caller));
     Box::pin(async move {
         tokio::select! {
             () = shutdown => {}

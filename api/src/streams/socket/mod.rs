@@ -59,7 +59,7 @@ impl SocketSession {
             }
         };
         let (app, request_id) = (Arc::clone(&self.app), self.request_id.clone());
-        let mut line = Transport::new(Arc::clone(&app), self.rate_key.clone(), upgraded);
+        let mut line = Transport::new(Arc::clone(&app.service), self.rate_key.clone(), upgraded);
         let end = Arc::new(self).run(&mut line, withdrawn).await;
         tracing::debug!(request_id, ?end, "closing a WebSocket");
         if let Some(label) = end.label() {

@@ -13,6 +13,7 @@ use futures::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use quorate_client::wire::socket::SocketAnswer;
+use quorate_service::Service;
 use quorate_service::admission::budget::Share;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::config::Limits;
@@ -24,7 +25,6 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message, Utf8Bytes};
 
 use super::close_reason::CloseReason;
 use super::framing::Framing;
-use crate::app::App;
 use crate::http::body::Pace;
 
 /// The size of the read buffer. It holds about 50 small frames, and adds up to 256 MiB for 16,000 sockets.
@@ -45,7 +45,7 @@ const DISCARD_BYTES_MAX: u64 = 16 << 20;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Transport {
-    app: Arc<App>,
+    service: Arc<Service>,
     /// The caller, for the memory budget. `None` for root.
     caller: Option<RateKey>,
     stream: WebSocketStream<CountingSocket>,
@@ -91,8 +91,8 @@ pub(super) enum Event {
 }
 
 impl Transport {
-    pub(super) fn new(app: Arc<App>, caller: Option<RateKey>, upgraded: Upgraded) -> Self {
-        let (limits, now) = (&app.limits, Instant::now());
+    pub(super) fn new(service: Arc<Service>, caller: Option<RateKey>, upgraded: Upgraded) -> Self {
+        let (limits, now) = (&service.limits, Instant::now());
         Self {
             caller,
             stream: stream_over(TokioIo::new(upgraded), limits),
@@ -106,7 +106,7 @@ impl Transport {
             partial: PartialFrame::default(),
             timer: Box::pin(tokio::time::sleep_until(now + limits.socket_ping_interval)),
             failure: None,
-            app,
+            service,
         }
     }
 
@@ -232,9 +232,12 @@ impl Transport {
         if longest <= UNCOUNTED_BYTES {
             return Ok(());
         }
-        let bytes = longest.min(self.app.limits.body_bytes_max as u64) as usize;
+        let bytes = longest.min(self.service.limits.body_bytes_max as u64) as usize;
         let share = self.buffer.get_or_insert_with(|| Share::large(self.caller.clone()));
-        self.app.bodies.grow(share, bytes).map_err(|_| CloseReason::Overloaded)
+        self.service
+            .bodies
+            .grow(share, bytes)
+            .map_err(|_| CloseReason::Overloaded)
     }
 
     /// Frees an enlarged read or write buffer by replacing the stream with a new one, if the old stream holds no data.
@@ -246,7 +249,7 @@ impl Transport {
             return false;
         }
         let socket = old.socket.take().expect("only a replaced stream has no socket");
-        self.stream = stream_over(socket, &self.app.limits);
+        self.stream = stream_over(socket, &self.service.limits);
         (self.buffer, self.has_written_long, self.partial) = (None, false, PartialFrame::default());
         true
     }
@@ -258,7 +261,7 @@ impl Transport {
             self.partial.seen = received;
             (self.received_at, self.pinged_at) = (Instant::now(), None);
         }
-        self.partial.count(&self.app, &self.caller)
+        self.partial.count(&self.service, &self.caller)
     }
 
     /// Checks the time-outs when the timer fires, and queues a ping if one is due. `Ok` means that the caller should
@@ -272,7 +275,7 @@ impl Transport {
             return Poll::Pending;
         }
         let now = Instant::now();
-        let limits = &self.app.limits;
+        let limits = &self.service.limits;
         if self
             .stalled_since
             .is_some_and(|since| now >= since + limits.slow_consumer_after)
@@ -302,7 +305,7 @@ impl Transport {
 
     /// Returns the earliest time at which a time-out may expire.
     fn next_deadline(&self) -> Instant {
-        let limits = &self.app.limits;
+        let limits = &self.service.limits;
         let stalled = self.stalled_since.map(|since| since + limits.slow_consumer_after);
         let coming = self.partial.pace.as_ref().map(Pace::next_check);
         let silent = self.pinged_at.unwrap_or(self.received_at) + limits.socket_ping_interval;
@@ -355,16 +358,16 @@ impl PartialFrame {
         }
     }
 
-    fn count(&mut self, app: &App, caller: &Option<RateKey>) -> Result<(), CloseReason> {
+    fn count(&mut self, service: &Service, caller: &Option<RateKey>) -> Result<(), CloseReason> {
         let bytes = self.bytes();
         if bytes == 0 {
             return Ok(());
         }
-        self.pace.get_or_insert_with(|| Pace::begin(&app.limits));
+        self.pace.get_or_insert_with(|| Pace::begin(&service.limits));
         if bytes > self.counted + UNCOUNTED_BYTES {
             let share = self.share.get_or_insert_with(|| Share::large(caller.clone()));
             let all = usize::try_from(bytes).unwrap_or(usize::MAX);
-            app.bodies.grow(share, all).map_err(|_| CloseReason::Overloaded)?;
+            service.bodies.grow(share, all).map_err(|_| CloseReason::Overloaded)?;
             self.counted = bytes;
         }
         Ok(())

@@ -52,7 +52,7 @@ pub(crate) async fn poll(
     until: Instant,
     deadline: Instant,
 ) -> Result<Batch, FeedError> {
-    let mut ended = shutdown_or_revoked(&subscription.app, &subscription.caller);
+    let mut ended = shutdown_or_revoked(&subscription.app.service, &subscription.caller);
     let mut batch = match missed {
         Some(missed) => missed,
         None => tokio::select! {
@@ -87,7 +87,7 @@ struct Run {
 impl Run {
     async fn follow(&mut self, missed: Batch) -> Result<Infallible, End> {
         let app = Arc::clone(&self.subscription.app);
-        let mut ended = shutdown_or_revoked(&app, &self.subscription.caller);
+        let mut ended = shutdown_or_revoked(&app.service, &self.subscription.caller);
         let mut batch = missed;
         loop {
             self.outlet.count_against(batch.share);
