@@ -8,13 +8,7 @@ use crate::http::problem::Problem;
 pub(crate) struct List(pub(crate) char);
 
 pub(crate) fn encode(list: List, last: &str) -> String {
-    use std::fmt::Write;
-    let mut cursor = String::with_capacity(1 + 2 * last.len());
-    cursor.push(list.0);
-    for byte in last.bytes() {
-        write!(cursor, "{byte:02x}").expect("writing to a string cannot fail");
-    }
-    cursor
+    format!("{}{}", list.0, hex::encode(last))
 }
 
 pub(crate) fn decode(list: List, cursor: &str) -> Result<String, Problem> {
@@ -25,15 +19,9 @@ pub(crate) fn decode(list: List, cursor: &str) -> Result<String, Problem> {
 
 /// Like `decode`, for a list whose keys need not be valid names.
 pub(crate) fn decode_text(list: List, cursor: &str) -> Result<String, Problem> {
-    let hex = cursor.strip_prefix(list.0).ok_or_else(bad)?;
-    if hex.is_empty() || hex.len() % 2 != 0 || !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        return Err(bad());
-    }
-    let bytes = hex.as_bytes().chunks_exact(2).map(|pair| {
-        let digits = std::str::from_utf8(pair).expect("hex digits are ASCII");
-        u8::from_str_radix(digits, 16).expect("two hex digits are a byte")
-    });
-    String::from_utf8(bytes.collect()).map_err(|_| bad())
+    let digits = cursor.strip_prefix(list.0).filter(|digits| !digits.is_empty());
+    let bytes = digits.and_then(|digits| hex::decode(digits).ok()).ok_or_else(bad)?;
+    String::from_utf8(bytes).map_err(|_| bad())
 }
 
 fn bad() -> Problem {

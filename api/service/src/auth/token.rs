@@ -30,9 +30,7 @@ pub fn for_incoming() -> String {
 }
 
 fn with_prefix(prefix: &str) -> String {
-    let chance: [u8; BYTES] = rand::random();
-    let hex: String = chance.iter().map(|byte| format!("{byte:02x}")).collect();
-    format!("{prefix}{hex}")
+    format!("{prefix}{}", hex::encode(rand::random::<[u8; BYTES]>()))
 }
 
 /// Returns whether `token` has the format of a session token. Other strings can be rejected without a lookup.
@@ -54,7 +52,7 @@ pub fn hex_digest(words: &[&str]) -> String {
         hash.update((word.len() as u64).to_be_bytes());
         hash.update(word);
     }
-    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(hash.finalize())
 }
 
 /// The administrator's token, which is the same on all nodes. Unlike a session token, it is not in the log and never
@@ -159,7 +157,7 @@ mod tests {
     #[test]
     fn the_hash_never_changes() {
         let token = format!("qst_{}", "00".repeat(32));
-        let hash: String = hash(&token).0.iter().map(|byte| format!("{byte:02x}")).collect();
+        let hash = hex::encode(hash(&token).0);
         assert_eq!(hash, "340ea065d111db6b181df7f3d87edf610a8f88e6abfc7d970c6477e84173548b");
     }
 

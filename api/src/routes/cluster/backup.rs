@@ -85,8 +85,7 @@ async fn piece(call: Call) -> Result<Response, Problem> {
     call.check_root(&intent).await?;
     let asked = call.app.replica.read_backup(&backup, piece.0);
     let bytes = call.administer(intent.deadline, asked).await?;
-    let digest = Sha256::digest(&bytes);
-    let digest: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest = hex::encode(Sha256::digest(&bytes));
     let digest = HeaderValue::try_from(digest).expect("digits are ASCII");
     let response = Response::new(Body::from(bytes))
         .with(
