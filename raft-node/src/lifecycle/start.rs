@@ -217,7 +217,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         .raft
         .with_raft_state(|state| state.membership_state.effective().clone())
         .await;
-    let membership = membership.context("failed to ask the Raft core whether the cluster is initialised")?;
+    let membership = membership.context("failed to ask the Raft core for the members")?;
     core.book.set_members(membership.membership());
     if let Some(dir) = &dir {
         notes::restore(&core, dir);

@@ -203,7 +203,7 @@ impl Proposer {
                 self.failed(cancel_unless_proposed(
                     &stage,
                     given_up,
-                    "no majority confirmed the addition of the new node in time",
+                    "no majority confirmed the write in time",
                 ))
             }
         }

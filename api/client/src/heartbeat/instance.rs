@@ -60,7 +60,7 @@ impl Registration {
         let mut state = self.task.state.clone();
         let failure = state.wait_for(|failure| failure.as_ref().is_some_and(is_final)).await;
         failure.ok().and_then(|failure| failure.clone()).unwrap_or_else(|| {
-            unavailable("the background task that sends this candidate's heartbeats has stopped".into())
+            unavailable("the background task that sends this instance's heartbeats has stopped".into())
         })
     }
 
