@@ -21,7 +21,7 @@ use quorate_client::secret;
 use raft_node::lifecycle::self_replacement;
 
 use self::logging::Logging;
-use self::settings::{Settings, read_file};
+use self::settings::{Overrides, read_file};
 
 const EXAMPLES: &str = "\
 Example (the first of three nodes; the others differ in id, addresses and directory):
@@ -35,8 +35,8 @@ Each setting can also be given as an environment variable (QUORATE_DATA_DIR for 
 key in the --config file (data_dir = \"data/node-1\"). Flags override the environment, and the
 environment overrides the file. An unknown key in the file is an error.
 
-The Raft timers must satisfy:
-  3 x heartbeat-interval-ms <= election-timeout-min-ms < election-timeout-max-ms";
+BYTES, SECONDS and MS (milliseconds) are plain numbers, without a unit. A flag that may be repeated
+takes comma-separated values in its variable, and a list in the file.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -44,28 +44,27 @@ pub(crate) struct Serve {
     /// TOML file to read settings from
     #[arg(long, env = "QUORATE_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Check the settings, secret files, certificates, addresses and data directory instead of starting, and exit with
-    /// 0 only if the node would start. Run this as the node's system user; it is safe while the node is running
+    /// Check the settings, secret files, certificates, addresses and data directory instead of starting. The exit code
+    /// is 0 only if the node would start. Run this as the node's system user. It is safe while the node is running
     #[arg(long)]
     check: bool,
     #[command(flatten)]
-    settings: Settings,
+    settings: Overrides,
 }
 
 impl Serve {
     /// Runs the node until it is asked to stop, or only checks its settings with `--check`. `ca_file` holds the
     /// authorities to trust for `https://` addresses.
     pub(crate) fn run(self, ca_file: Option<PathBuf>, output: &Output) -> Result<(), Failure> {
-        let settings = match &self.config {
-            Some(path) => self.settings.or(read_file(path)?),
-            None => self.settings,
-        };
-        let (format, filter) = (settings.log_format, settings.log_filter.clone());
+        let file = self.config.as_deref().map(read_file).transpose()?;
+        let settings = self.settings.or(file.unwrap_or_default());
+        let (format, filter) = (settings.logs.log_format, settings.logs.log_filter.clone());
         let worker_threads = settings
+            .node
             .worker_threads
             .map_or_else(worker_threads_default, NonZeroU8::get);
-        let token_file = settings.root_token_file.clone();
-        let replace_if_empty = settings.replace_if_empty.unwrap_or(false);
+        let token_file = settings.accounts.root_token_file.clone();
+        let replace_if_empty = settings.node.replace_if_empty.unwrap_or(false);
         let mut config = settings
             .into_config()
             .map_err(|error| Failure::Usage(secret::redact_quoted(&error.0)))?;

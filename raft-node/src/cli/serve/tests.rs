@@ -1,12 +1,11 @@
 //! Tests the layers of settings and their validation.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
-use clap::{CommandFactory, Parser};
+use clap::Parser;
 use raft_node::audit::Target;
 
-use super::settings::parse_file;
+use super::settings::{Settings, definition, parse_file};
 use super::validation::parse_ttl;
 use super::*;
 
@@ -14,7 +13,7 @@ use super::*;
 #[derive(Debug, Parser)]
 struct Line {
     #[command(flatten)]
-    settings: Settings,
+    settings: Overrides,
 }
 
 const CLUSTER: &str = "1=127.0.0.1:7201=http://127.0.0.1:7101";
@@ -28,7 +27,7 @@ fn file() -> Settings {
     parse_file(&text).expect("a good file")
 }
 
-fn line(flags: &[&str]) -> Settings {
+pub(super) fn line(flags: &[&str]) -> Overrides {
     Line::try_parse_from([&["serve"], flags].concat())
         .expect("a good line")
         .settings
@@ -57,10 +56,8 @@ fn flags_override_the_file_and_the_file_overrides_defaults() {
     assert_eq!(config.data_dir, Path::new("line"));
     assert!(config.insecure_listen);
 
-    let open = Settings {
-        insecure_listen: Some(true),
-        ..file()
-    };
+    let mut open = file();
+    open.accounts.insecure_listen = Some(true);
     let closed = line(&["--insecure-listen=false"])
         .or(open)
         .into_config()
@@ -69,76 +66,26 @@ fn flags_override_the_file_and_the_file_overrides_defaults() {
         !closed.insecure_listen,
         "a flag can turn off a setting that the file turns on"
     );
+
+    let proxies = || parse_file("trusted_proxy = [\"file\"]").expect("a good file");
+    assert_eq!(line(&[]).or(proxies()).web.trusted_proxy, Some(vec!["file".into()]));
+    let replaced = line(&["--trusted-proxy", "line"]).or(proxies());
+    assert_eq!(replaced.web.trusted_proxy, Some(vec!["line".into()]));
 }
 
 #[test]
 fn each_setting_is_a_flag_a_variable_and_a_key_under_one_name() {
-    for [flag, variable, key] in settings(|_| true) {
-        assert_eq!(key, flag.replace('-', "_"));
-        assert_eq!(variable, format!("QUORATE_{}", key.to_uppercase()));
-        // Use a value of the wrong type. Any error other than "unknown field" shows that the key exists.
+    for setting in definition().get_arguments() {
+        let key = setting.get_id().as_str();
+        assert_eq!(setting.get_long(), Some(key.replace('_', "-").as_str()));
+        let variable = format!("QUORATE_{}", key.to_uppercase());
+        assert_eq!(setting.get_env(), Some(variable.as_ref()));
+        // Clap's own default would override the file.
+        assert!(setting.get_default_values().is_empty(), "{key}");
+        // Use a value of the wrong type. Any error other than "unknown field" shows that a topic reads the key.
         let error = parse_file(&format!("{key} = [[1]]")).expect_err("no setting is a list of lists");
         assert!(!error.contains("unknown field"), "{key}: {error}");
     }
-}
-
-/// Returns the flag, variable and key of each setting that `of_kind` selects.
-fn settings(of_kind: fn(&clap::Arg) -> bool) -> BTreeSet<[String; 3]> {
-    Line::command()
-        .get_arguments()
-        .filter(|argument| of_kind(argument))
-        .map(|argument| {
-            let flag = argument.get_long().expect("every setting has a flag");
-            let variable = argument
-                .get_env()
-                .and_then(|name| name.to_str())
-                .expect("every setting has a variable");
-            [flag, variable, argument.get_id().as_str()].map(str::to_owned)
-        })
-        .collect()
-}
-
-#[test]
-fn the_documentation_lists_exactly_the_existing_settings() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/CLI.md");
-    let text = std::fs::read_to_string(path).expect("docs/CLI.md is readable");
-    let (_, section) = text.split_once("## Settings of a node").expect("the section");
-    let section = section.split("\n## ").next().expect("the section");
-    let documented: BTreeSet<[String; 3]> = section
-        .lines()
-        .filter_map(|line| {
-            let mut cells = line.strip_prefix("| `--")?.split("` | `");
-            let [flag, variable, key] = [cells.next()?, cells.next()?, cells.next()?];
-            // Strip the value placeholder after the flag, and the default column after the key.
-            let flag = flag.split([' ', '[']).next()?;
-            let key = key.split('`').next()?;
-            Some([flag, variable, key].map(str::to_owned))
-        })
-        .collect();
-    assert_eq!(documented, settings(|argument| !argument.is_hide_set()));
-}
-
-#[test]
-fn the_layers_lose_no_setting() {
-    let text = format!(
-        "id = 1\ndata_dir = \"d\"\nclient_addr = \"127.0.0.1:1\"\npeer_addr = \"127.0.0.1:2\"\n\
-         initial_cluster = \"{CLUSTER}\"\nadvertise_client_url = \"u\"\nadvertise_peer_addr = \"p\"\n\
-         heartbeat_interval_ms = 1\nelection_timeout_min_ms = 2\nelection_timeout_max_ms = 3\n\
-         user_rate_limit = 4\nuser_rate_burst = 5\nfile_bytes_max = 6\nfile_quota = 7\n\
-         search = \"off\"\n\
-         cluster_version_max = 1\ninsecure_listen = true\nreplace_if_empty = true\nlog_format = \"json\"\nauth = \"on\"\n\
-         root_token_file = \"t\"\nsession_ttl = \"1d\"\nlog_filter = \"debug\"\nworker_threads = 6\n\
-         block_cache_bytes = 7\njoin = \"j\"\nlog_bytes_max = 8\nlog_age_max_s = 9\ndisk_free_min = 10\n\
-         verify_interval_s = 11\njournal_age_max_s = 12\njournal_changes_max = 13\ntrusted_proxy = [\"p\"]\n\
-         cors_origin = [\"o\"]\noutgoing_allow = [\"n\"]\npush_contact = \"c\"\n\
-         round_trip_ms = 14\nsign_up = \"open\"\ntls_cert = \"c\"\ntls_key = \"k\"\npeer_tls_cert = \"pc\"\n\
-         peer_tls_key = \"pk\"\npeer_tls_ca = \"pa\"\ntls_optional = true\naudit = \"a\"\n"
-    );
-    assert_eq!(text.lines().count(), settings(|_| true).len());
-    let full = parse_file(&text).expect("every key");
-    assert_eq!(Settings::default().or(full.clone()), full);
-    assert_eq!(full.clone().or(Settings::default()), full);
-    assert_eq!(full.clone().or(file()), full);
 }
 
 #[test]
@@ -149,7 +96,9 @@ fn cors_origins_and_issuers_require_auth() {
     let error = line(&["--auth", "on", "--cors-origin", "*"]).or(file()).into_config();
     assert!(error.expect_err("no origin").to_string().contains("cors-origin"));
     let text = "[[issuer]]\nissuer = \"i\"\naudience = \"a\"\njwks_url = \"https://a/k\"\n";
-    let settings = parse_file(text).expect("a good file").or(file());
+    let mut settings = file();
+    settings.accounts = parse_file(text).expect("a good file").accounts;
+    let settings = line(&[]).or(settings);
     let error = settings.into_config().expect_err("an issuer requires --auth on");
     assert!(error.to_string().starts_with("issuer: "), "{error}");
 }
@@ -175,10 +124,8 @@ fn tls_needs_all_its_files_and_names_the_one_that_is_missing() {
         "--id",
         "4",
     ];
-    let joining = Settings {
-        initial_cluster: None,
-        ..file()
-    };
+    let mut joining = file();
+    joining.node.initial_cluster = None;
     let config = line(&alone).or(joining).into_config().expect("a good configuration");
     assert_eq!(config.advertise_client_url, "https://127.0.0.1:7101");
 }
@@ -186,8 +133,8 @@ fn tls_needs_all_its_files_and_names_the_one_that_is_missing() {
 #[test]
 fn threads_are_a_number_from_1_to_255() {
     for good in ["1", "255"] {
-        let set = line(&["--worker-threads", good]).worker_threads.expect("a number");
-        assert_eq!(set.to_string(), good);
+        let set = line(&["--worker-threads", good]).or(file()).node.worker_threads;
+        assert_eq!(set.expect("a number").to_string(), good);
     }
     for bad in ["0", "256", "-1"] {
         assert!(
@@ -312,42 +259,28 @@ fn the_audit_goes_to_a_file_or_to_standard_output() {
     };
     assert_eq!(target("-"), Ok(Some(Target::StandardOutput)));
     assert_eq!(target("./-"), Ok(Some(Target::File("./-".into()))));
-    let empty = parse_file("audit = \"\"")
-        .expect("a good file")
-        .or(file())
-        .into_config();
+    let logs = parse_file("audit = \"\"").expect("a good file").logs;
+    let empty = Settings { logs, ..file() }.into_config();
     assert!(empty.expect_err("no file").to_string().starts_with("audit: "));
 }
 
 #[test]
 fn slips_are_named() {
     let said = |settings: Settings| settings.into_config().expect_err("an invalid setting").to_string();
+    let mut without_directory = file();
+    without_directory.node.data_dir = None;
     assert_eq!(
-        said(Settings {
-            data_dir: None,
-            ..file()
-        }),
+        said(without_directory),
         "data-dir is missing: give --data-dir, QUORATE_DATA_DIR, or data_dir in the file"
     );
-    assert!(said(Settings { id: Some(2), ..file() }).contains("this node's id, 2"));
-    assert!(
-        said(Settings {
-            heartbeat_interval_ms: Some(200),
-            ..file()
-        })
-        .contains("3 times")
-    );
-    assert!(
-        said(Settings {
-            initial_cluster: Some("1=a".into()),
-            ..file()
-        })
-        .contains("ID=PEER=URL")
-    );
+    assert!(said(line(&["--id", "2"]).or(file())).contains("this node's id, 2"));
+    assert!(said(line(&["--heartbeat-interval-ms", "200"]).or(file())).contains("3 times"));
+    assert!(said(line(&["--initial-cluster", "1=a"]).or(file())).contains("ID=PEER=URL"));
 
     let error = parse_file("id = 1\n\ndata-dir = \"x\"\n").expect_err("an unknown key");
     assert!(error.starts_with("line 3: unknown field `data-dir`"), "{error}");
     assert!(parse_file("id = 1\nid = 2\n").is_err());
     assert!(parse_file("id = \"one\"\n").is_err());
-    assert!(parse_file("log_format = \"xml\"\n").is_err());
+    let error = parse_file("id = 1\nlog_format = \"xml\"\n").expect_err("an unknown format");
+    assert!(error.starts_with("line 2: unknown variant"), "{error}");
 }

@@ -12,31 +12,35 @@ use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;
 use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
 
-use super::settings::{Auth, Search, Settings, SignUp};
+use super::settings::Settings;
+use super::settings::accounts::{AccountSettings, Auth, SignUp};
+use super::settings::storage::Search;
+use super::settings::web::WebSettings;
 use super::{issuers, root_token};
 
 impl Settings {
     /// Fills in the defaults and validates the resulting configuration.
     pub(super) fn into_config(self) -> Result<Config, InvalidConfig> {
-        let id = required(self.id, "id")?;
-        let join: Vec<String> = self
+        let (node, storage, limits) = (self.node, self.storage, self.limits);
+        let id = required(node.id, "id")?;
+        let join: Vec<String> = node
             .join
             .iter()
             .flat_map(|urls| urls.split(','))
             .map(|url| url.trim_end_matches('/').to_owned())
             .collect();
-        let initial_cluster = match self.initial_cluster {
+        let initial_cluster = match node.initial_cluster {
             None if !join.is_empty() => Vec::new(),
             listed => config::parse_initial_cluster(&required(listed, "initial-cluster")?)?,
         };
         let (client_addr, peer_addr) = (
-            required(self.client_addr, "client-addr")?,
-            required(self.peer_addr, "peer-addr")?,
+            required(node.client_addr, "client-addr")?,
+            required(node.peer_addr, "peer-addr")?,
         );
         let tls = Tls {
-            client: key_files("", self.tls_cert, self.tls_key)?,
-            peer: peer_files(self.peer_tls_cert, self.peer_tls_key, self.peer_tls_ca)?,
-            optional: self.tls_optional.unwrap_or(false),
+            client: key_files("", self.tls.tls_cert, self.tls.tls_key)?,
+            peer: peer_files(self.tls.peer_tls_cert, self.tls.peer_tls_key, self.tls.peer_tls_ca)?,
+            optional: self.tls.tls_optional.unwrap_or(false),
             ca_file: None,
         };
         let scheme = match tls.client.is_some() && !tls.optional {
@@ -49,7 +53,55 @@ impl Settings {
             Some(member) => (member.client_url, member.peer_addr),
             None => (format!("{scheme}://{client_addr}"), peer_addr.to_string()),
         };
-        let advertise_client_url = self.advertise_client_url.unwrap_or(own_url);
+        let advertise_client_url = node.advertise_client_url.unwrap_or(own_url);
+        let insecure_listen = self.accounts.insecure_listen.unwrap_or(false);
+        let accounts = self.accounts.into_accounts(self.web)?;
+        let audit = self.logs.audit.map(parse_audit).transpose()?;
+        let given = self.timers;
+        let round_trip_ms = given.round_trip_ms.unwrap_or(0);
+        if round_trip_ms > ROUND_TRIP_MS_MAX {
+            return Err(InvalidConfig(format!(
+                "round-trip-ms: {round_trip_ms} is more than {ROUND_TRIP_MS_MAX}; place the nodes closer together"
+            )));
+        }
+        let timers = Timers::of_round_trip(round_trip_ms);
+        let config = Config {
+            id,
+            data_dir: required(node.data_dir, "data-dir")?,
+            client_addr,
+            peer_addr,
+            advertise_client_url: advertise_client_url.trim_end_matches('/').to_owned(),
+            advertise_peer_addr: node.advertise_peer_addr.unwrap_or(own_peer),
+            initial_cluster,
+            join,
+            log_bytes_max: storage.log_bytes_max.unwrap_or(config::LOG_BYTES_MAX),
+            log_age_max_s: storage.log_age_max_s.unwrap_or(config::LOG_AGE_MAX_S),
+            journal_age_max_s: storage.journal_age_max_s.unwrap_or(config::JOURNAL_AGE_MAX_S),
+            journal_changes_max: storage.journal_changes_max.unwrap_or(config::JOURNAL_CHANGES_MAX),
+            disk_free_min: storage.disk_free_min.unwrap_or(config::DISK_FREE_MIN),
+            block_cache_bytes: storage.block_cache_bytes.unwrap_or(BLOCK_CACHE_BYTES as u64),
+            verify_interval_s: storage.verify_interval_s.unwrap_or(config::VERIFY_INTERVAL_S),
+            user_rate_limit: limits.user_rate_limit.unwrap_or(0),
+            user_rate_burst: limits.user_rate_burst.unwrap_or(0),
+            file_bytes_max: limits.file_bytes_max.unwrap_or(FILE_BYTES_MAX),
+            file_quota: limits.file_quota.unwrap_or(FILE_QUOTA_BYTES),
+            search: storage.search != Some(Search::Off),
+            heartbeat_interval_ms: given.heartbeat_interval_ms.unwrap_or(timers.heartbeat_interval_ms),
+            election_timeout_min_ms: given.election_timeout_min_ms.unwrap_or(timers.election_timeout_min_ms),
+            election_timeout_max_ms: given.election_timeout_max_ms.unwrap_or(timers.election_timeout_max_ms),
+            cluster_version_max: node.cluster_version_max.unwrap_or(VERSION_MAX),
+            insecure_listen,
+            accounts,
+            tls,
+            audit,
+        };
+        config.check()?;
+        Ok(config)
+    }
+}
+
+impl AccountSettings {
+    fn into_accounts(self, web: WebSettings) -> Result<Accounts, InvalidConfig> {
         let root_token = root_token::find(
             self.root_token_file.as_deref(),
             std::env::var(root_token::VARIABLE).ok(),
@@ -62,7 +114,7 @@ impl Settings {
             ));
         }
         let issuers = issuers::parse(self.issuer.unwrap_or_default())?;
-        let cors_origins = self.cors_origin.iter().flatten().map(|text| parse_origin(text));
+        let cors_origins = web.cors_origin.iter().flatten().map(|text| parse_origin(text));
         let cors_origins: Vec<String> = cors_origins.collect::<Result<_, _>>()?;
         if !cors_origins.is_empty() && !enforced {
             return Err(InvalidConfig(
@@ -76,57 +128,17 @@ impl Settings {
                 "issuer: this setting needs `--auth on`; without it nobody has to sign in".to_owned(),
             ));
         }
-        let trusted_proxies = parse_networks("trusted-proxy", self.trusted_proxy)?;
-        let audit = self.audit.map(parse_audit).transpose()?;
-        let round_trip_ms = self.round_trip_ms.unwrap_or(0);
-        if round_trip_ms > ROUND_TRIP_MS_MAX {
-            return Err(InvalidConfig(format!(
-                "round-trip-ms: {round_trip_ms} is more than {ROUND_TRIP_MS_MAX}; place the nodes closer together"
-            )));
-        }
-        let timers = Timers::of_round_trip(round_trip_ms);
-        let config = Config {
-            id,
-            data_dir: required(self.data_dir, "data-dir")?,
-            client_addr,
-            peer_addr,
-            advertise_client_url: advertise_client_url.trim_end_matches('/').to_owned(),
-            advertise_peer_addr: self.advertise_peer_addr.unwrap_or(own_peer),
-            initial_cluster,
-            join,
-            log_bytes_max: self.log_bytes_max.unwrap_or(config::LOG_BYTES_MAX),
-            log_age_max_s: self.log_age_max_s.unwrap_or(config::LOG_AGE_MAX_S),
-            journal_age_max_s: self.journal_age_max_s.unwrap_or(config::JOURNAL_AGE_MAX_S),
-            journal_changes_max: self.journal_changes_max.unwrap_or(config::JOURNAL_CHANGES_MAX),
-            disk_free_min: self.disk_free_min.unwrap_or(config::DISK_FREE_MIN),
-            block_cache_bytes: self.block_cache_bytes.unwrap_or(BLOCK_CACHE_BYTES as u64),
-            verify_interval_s: self.verify_interval_s.unwrap_or(config::VERIFY_INTERVAL_S),
-            user_rate_limit: self.user_rate_limit.unwrap_or(0),
-            user_rate_burst: self.user_rate_burst.unwrap_or(0),
-            file_bytes_max: self.file_bytes_max.unwrap_or(FILE_BYTES_MAX),
-            file_quota: self.file_quota.unwrap_or(FILE_QUOTA_BYTES),
-            search: self.search != Some(Search::Off),
-            heartbeat_interval_ms: self.heartbeat_interval_ms.unwrap_or(timers.heartbeat_interval_ms),
-            election_timeout_min_ms: self.election_timeout_min_ms.unwrap_or(timers.election_timeout_min_ms),
-            election_timeout_max_ms: self.election_timeout_max_ms.unwrap_or(timers.election_timeout_max_ms),
-            cluster_version_max: self.cluster_version_max.unwrap_or(VERSION_MAX),
-            insecure_listen: self.insecure_listen.unwrap_or(false),
-            accounts: Accounts {
-                enforced,
-                root_token,
-                sign_up_open,
-                session_ttl_ms,
-                issuers,
-                cors_origins,
-                trusted_proxies,
-                outgoing_allowed: parse_networks("outgoing-allow", self.outgoing_allow)?,
-                push_contact: self.push_contact.map(parse_contact).transpose()?,
-            },
-            tls,
-            audit,
-        };
-        config.check()?;
-        Ok(config)
+        Ok(Accounts {
+            enforced,
+            root_token,
+            sign_up_open,
+            session_ttl_ms,
+            issuers,
+            cors_origins,
+            trusted_proxies: parse_networks("trusted-proxy", web.trusted_proxy)?,
+            outgoing_allowed: parse_networks("outgoing-allow", web.outgoing_allow)?,
+            push_contact: web.push_contact.map(parse_contact).transpose()?,
+        })
     }
 }
 

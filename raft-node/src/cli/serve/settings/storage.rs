@@ -1,0 +1,48 @@
+//! Settings for what a node keeps on disk and in memory.
+
+use serde::Deserialize;
+
+#[derive(Debug, Default, clap::Args, Deserialize)]
+#[command(next_help_heading = "Storage")]
+pub(crate) struct StorageSettings {
+    /// Size limit of the Raft log, which holds recent writes for replication; at least 1 MiB. At this size, or up to an
+    /// eighth earlier, the node takes a snapshot and cuts the log to half the limit
+    /// [default: 536870912, which is 512 MiB]
+    #[arg(long, env = "QUORATE_LOG_BYTES_MAX", value_name = "BYTES")]
+    pub(crate) log_bytes_max: Option<u64>,
+    /// The node deletes entries of the Raft log that are older than this. The data that they wrote stays
+    /// [default: 86400, which is 1 day]
+    #[arg(long, env = "QUORATE_LOG_AGE_MAX_S", value_name = "SECONDS")]
+    pub(crate) log_age_max_s: Option<u64>,
+    /// How long the journal keeps a change. The journal is the history that `quorate changes`, consumer groups and
+    /// hooks read. The leader's value applies to all nodes [default: 604800, which is 7 days]
+    #[arg(long, env = "QUORATE_JOURNAL_AGE_MAX_S", value_name = "SECONDS")]
+    pub(crate) journal_age_max_s: Option<u64>,
+    /// Maximum number of changes in the journal. Each takes about 20 bytes. The leader's value applies to all nodes
+    /// [default: 100000000]
+    #[arg(long, env = "QUORATE_JOURNAL_CHANGES_MAX", value_name = "N")]
+    pub(crate) journal_changes_max: Option<u64>,
+    /// With less free disk space than this, the node refuses writes with HTTP status 507. Deletions still work
+    /// [default: 268435456, which is 256 MiB]
+    #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]
+    pub(crate) disk_free_min: Option<u64>,
+    /// Memory for caching data that is read often (RocksDB's block cache), from 8 MiB to 1 TiB
+    /// [default: 50331648, which is 48 MiB]
+    #[arg(long, env = "QUORATE_BLOCK_CACHE_BYTES", value_name = "BYTES")]
+    pub(crate) block_cache_bytes: Option<u64>,
+    /// How often the leader verifies that all nodes have the same data; 0 means never
+    /// [default: 600, which is 10 minutes]
+    #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]
+    pub(crate) verify_interval_s: Option<u64>,
+    /// Whether this node offers full-text search. With `off`, it deletes its search index and refuses searches, which
+    /// saves CPU time and disk space [default: on]
+    #[arg(long, env = "QUORATE_SEARCH", value_enum)]
+    pub(crate) search: Option<Search>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Search {
+    On,
+    Off,
+}

@@ -1,0 +1,35 @@
+//! Settings that encrypt the connections of clients and between nodes.
+
+use std::path::PathBuf;
+
+use serde::Deserialize;
+
+#[derive(Debug, Default, clap::Args, Deserialize)]
+#[command(next_help_heading = "TLS")]
+pub(crate) struct TlsSettings {
+    /// PEM file with this node's certificate for clients, followed by the certificates of its issuers if clients lack
+    /// them. By default, client connections are not encrypted. `quorate cert` creates such a file. The node reloads it
+    /// when it changes [example: /etc/quorate/node-1.crt]
+    #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
+    pub(crate) tls_cert: Option<PathBuf>,
+    /// PEM file with the private key for `--tls-cert`, without a passphrase [example: /etc/quorate/node-1.key]
+    #[arg(long, env = "QUORATE_TLS_KEY", value_name = "FILE")]
+    pub(crate) tls_key: Option<PathBuf>,
+    /// PEM file with this node's certificate for the other nodes, issued for the name `node-ID.quorate.internal`. By
+    /// default, connections between nodes are not encrypted [example: /etc/quorate/node-1.crt]
+    #[arg(long, env = "QUORATE_PEER_TLS_CERT", value_name = "FILE")]
+    pub(crate) peer_tls_cert: Option<PathBuf>,
+    /// PEM file with the private key for `--peer-tls-cert`, without a passphrase [example: /etc/quorate/node-1.key]
+    #[arg(long, env = "QUORATE_PEER_TLS_KEY", value_name = "FILE")]
+    pub(crate) peer_tls_key: Option<PathBuf>,
+    /// PEM file of the certificate authority (CA) that issued every node's `--peer-tls-cert`. While you change the CA,
+    /// the file holds both the old and the new one. Do not share the CA with another cluster
+    /// [example: /etc/quorate/ca.crt]
+    #[arg(long, env = "QUORATE_PEER_TLS_CA", value_name = "FILE")]
+    pub(crate) peer_tls_ca: Option<PathBuf>,
+    /// Also accept connections without TLS, from clients and from other nodes. Use this while you switch a running
+    /// cluster to TLS [default: false]
+    #[arg(long, env = "QUORATE_TLS_OPTIONAL", value_name = "BOOL", num_args = 0..=1, require_equals = true,
+          default_missing_value = "true")]
+    pub(crate) tls_optional: Option<bool>,
+}

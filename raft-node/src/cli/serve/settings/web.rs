@@ -1,0 +1,25 @@
+//! Settings for reverse proxies, web pages of other origins, and the requests that a node sends.
+
+use serde::Deserialize;
+
+#[derive(Debug, Default, clap::Args, Deserialize)]
+#[command(next_help_heading = "Proxies, browsers and notifications")]
+pub(crate) struct WebSettings {
+    /// Address or network of a reverse proxy, such as HAProxy, nginx or Caddy. The node takes the client's address from
+    /// that proxy's `X-Forwarded-For` or `Forwarded` header. By default, the node counts sign-in attempts by the
+    /// address that connects. May be repeated [example: 10.0.0.9]
+    #[arg(long, env = "QUORATE_TRUSTED_PROXY", value_name = "CIDR", value_delimiter = ',')]
+    pub(crate) trusted_proxy: Option<Vec<String>>,
+    /// Origin whose web pages may call this node from a browser (CORS). By default, only pages that a node serves may
+    /// do so. Requires `--auth on`. May be repeated [example: `https://app.example.org`]
+    #[arg(long, env = "QUORATE_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',')]
+    pub(crate) cors_origin: Option<Vec<String>>,
+    /// Private network that the node may send notifications and hooks to. Any user can then make the node send requests
+    /// to that network. By default, the node sends only to public addresses. May be repeated [example: 10.1.0.0/16]
+    #[arg(long, env = "QUORATE_OUTGOING_ALLOW", value_name = "CIDR", value_delimiter = ',')]
+    pub(crate) outgoing_allow: Option<Vec<String>>,
+    /// A `mailto:` or `https:` URL at which the push services of browsers can contact you. Some services require a real
+    /// one. By default, the node sends `mailto:nobody@quorate.invalid` [example: `mailto:ops@example.org`]
+    #[arg(long, env = "QUORATE_PUSH_CONTACT", value_name = "URL")]
+    pub(crate) push_contact: Option<String>,
+}
