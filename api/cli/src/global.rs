@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use quorate_client::{Client, Options, Trust, secret};
+use quorate_names::duration::{self, DAY, MILLISECOND};
 use quorate_state_machine::names;
 
 use crate::terminal::exit::Failure;
@@ -31,8 +32,8 @@ pub struct Global {
         value_name = "USER"
     )]
     pub acting: Option<String>,
-    /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms or 1m [default: 30; 5 for
-    /// status and doctor; 120 for import, export and backup; 600 for node add and node replace]
+    /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms, 1m or 2h [default: 30; 5
+    /// for status and doctor; 120 for import, export and backup; 600 for node add and node replace]
     #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
     pub timeout: Option<Duration>,
     /// Token to authenticate with: a session token from `quorate login`, or the root (administrator) token
@@ -112,27 +113,9 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
     runtime.block_on(future)
 }
 
-/// Parses a duration such as `10`, `2.5`, `10s`, `500ms` or `1m`. The default unit is seconds.
+/// Parses a duration from 1 ms to a day.
 pub(crate) fn parse_time(text: &str) -> Result<Duration, String> {
-    let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
-        Some(at) => text.split_at(at),
-        None => (text, "s"),
-    };
-    let scale = match unit {
-        "ms" => 0.001,
-        "s" => 1.0,
-        "m" => 60.0,
-        _ => return Err("expected a time such as 10, 2.5, 500ms or 1m".into()),
-    };
-    let seconds = number
-        .parse::<f64>()
-        .map_err(|_| "expected a time such as 10, 2.5, 500ms or 1m".to_owned())?
-        * scale;
-    if (0.001..=86_400.0).contains(&seconds) {
-        Ok(Duration::from_secs_f64(seconds))
-    } else {
-        Err("expected a time between 1 ms and a day".into())
-    }
+    duration::parse(text, MILLISECOND..=DAY)
 }
 
 /// Returns the first token in `content`, so that `QUORATE_TOKEN=$(cat FILE)` works for a file with several lines.
@@ -158,13 +141,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_have_a_unit_and_bounds() {
-        assert_eq!(parse_time("10"), Ok(Duration::from_secs(10)));
-        assert_eq!(parse_time("2.5s"), Ok(Duration::from_millis(2500)));
-        assert_eq!(parse_time("500ms"), Ok(Duration::from_millis(500)));
-        assert_eq!(parse_time("1m"), Ok(Duration::from_secs(60)));
-        for text in ["", "0", "-1", "5h", "1.2.3", "s", "90000", "1e3"] {
-            assert!(parse_time(text).is_err(), "{text:?}");
-        }
+    fn times_are_from_a_millisecond_to_a_day() {
+        assert_eq!((parse_time("0.001"), parse_time("24h")), (Ok(MILLISECOND), Ok(DAY)));
+        assert!(parse_time("0").is_err() && parse_time("86401").is_err());
     }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
+use quorate_names::duration::{self, HOUR, MILLISECOND};
 
 use crate::system_kind::SystemKind;
 use crate::workload::Workload;
@@ -134,22 +135,8 @@ fn threads(text: &str) -> Result<usize, String> {
     }
 }
 
-/// Parses a duration in the format of `quorate bench`.
 fn parse_time(text: &str) -> Result<Duration, String> {
-    let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
-        Some(at) => text.split_at(at),
-        None => (text, "s"),
-    };
-    let scale = match unit {
-        "ms" => 0.001,
-        "s" => 1.0,
-        "m" => 60.0,
-        _ => return Err("expected a time such as 8, 2.5, 500ms or 1m".into()),
-    };
-    match number.parse::<f64>() {
-        Ok(number) if (0.001..=3600.0).contains(&(number * scale)) => Ok(Duration::from_secs_f64(number * scale)),
-        _ => Err("expected between 1 ms and an hour".into()),
-    }
+    duration::parse(text, MILLISECOND..=HOUR)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use quorate_bench::plan::{CLIENTS_MAX, RATE_MAX, SAMPLE_MAX};
 use quorate_bench::quorate::{MEMBERS_MAX, Protocol, ROOMS_MAX};
 use quorate_bench::{Load as Loop, Plan};
+use quorate_names::duration::{self, DAY};
 use serde::Serialize;
 
 use crate::global::parse_time;
@@ -196,10 +197,7 @@ pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
 
 /// Parses a duration like `parse_time`, but also accepts zero.
 pub(super) fn parse_time_or_zero(text: &str) -> Result<Duration, String> {
-    match text {
-        "0" | "0s" | "0ms" => Ok(Duration::ZERO),
-        text => parse_time(text),
-    }
+    duration::parse(text, Duration::ZERO..=DAY)
 }
 
 pub(super) fn seconds<S: serde::Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::Error> {

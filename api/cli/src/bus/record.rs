@@ -6,10 +6,11 @@ use std::time::Duration;
 use clap::Subcommand;
 use quorate_client::Client;
 use quorate_client::wire::{self, PutRecord, RecordList, WriteIf};
+use quorate_names::duration;
+use quorate_state_machine::bus::records::{TTL_MS_MAX, TTL_MS_MIN};
 use serde_json::{Value, json};
 
 use super::lock::ms;
-use crate::global::parse_time;
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::input;
@@ -189,14 +190,12 @@ pub(crate) fn abridged(value: &Value) -> String {
     }
 }
 
-/// Parses a ttl like other durations, but also accepts whole hours and days. The node checks the limits.
+/// Parses a ttl, and checks that it is within the limits of the API.
 fn parse_record_ttl(text: &str) -> Result<Duration, String> {
-    let whole = |unit: char, seconds: u64| {
-        let count: u32 = text.strip_suffix(unit)?.parse().ok()?;
-        Some(Duration::from_secs(u64::from(count) * seconds))
-    };
-    let life = whole('h', 3600).or(whole('d', 86_400)).or(parse_time(text).ok());
-    life.ok_or_else(|| "expected a time such as 500ms, 90s, 15m, 12h or 7d".to_owned())
+    duration::parse(
+        text,
+        Duration::from_millis(TTL_MS_MIN)..=Duration::from_millis(TTL_MS_MAX),
+    )
 }
 
 fn parse_fence(text: &str) -> Result<(String, u64), String> {
@@ -212,15 +211,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ttls_have_units_and_lock_names_may_have_colons() {
-        for (text, ms) in [("500ms", 500), ("90", 90_000), ("12h", 43_200_000), ("7d", 604_800_000)] {
-            assert_eq!(parse_record_ttl(text), Ok(Duration::from_millis(ms)));
-        }
-        assert!(
-            ["", "d", "-1h", "1.5d", "1w"]
-                .iter()
-                .all(|text| parse_record_ttl(text).is_err())
-        );
+    fn ttls_may_be_days_and_lock_names_may_have_colons() {
+        assert_eq!(parse_record_ttl("7d"), Ok(Duration::from_hours(7 * 24)));
+        assert!(parse_record_ttl("0").is_err());
         assert_eq!(parse_fence("a:b:7"), Ok(("a:b".to_owned(), 7)));
         assert!(
             [":", "a", "a:", ":7", "a:-7"]

@@ -33,6 +33,7 @@ use clap::Subcommand;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
+use quorate_names::duration::{self, DAY, SECOND};
 
 use self::cipher::Key;
 use self::destination::Destination;
@@ -135,23 +136,9 @@ pub(super) fn cluster_start_us(written_ms: u64, output: &Output) -> u64 {
     now_us
 }
 
-/// Parses an interval such as `90s`, `15m`, `1h` or `7d`.
+/// Parses the interval between backups.
 fn parse_interval(text: &str) -> Result<Duration, String> {
-    let wrong = || "expected a time such as 15m, 1h or 7d, from a second to a year".to_owned();
-    let (number, unit) = text.split_at_checked(text.len().saturating_sub(1)).ok_or_else(wrong)?;
-    let seconds = match unit {
-        "s" => 1,
-        "m" => 60,
-        "h" => 3600,
-        "d" => 24 * 3600,
-        _ => return Err(wrong()),
-    };
-    let plain = !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit());
-    let number: u64 = number.parse().ok().filter(|_| plain).ok_or_else(wrong)?;
-    match number.checked_mul(seconds) {
-        Some(seconds) if (1..=366 * 24 * 3600).contains(&seconds) => Ok(Duration::from_secs(seconds)),
-        _ => Err(wrong()),
-    }
+    duration::parse(text, SECOND..=DAY * 366)
 }
 
 /// Returns a node's description of a backup that it holds, for tests.
@@ -178,24 +165,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn intervals_have_a_unit() {
-        assert_eq!(parse_interval("90s"), Ok(Duration::from_secs(90)));
-        assert_eq!(parse_interval("2d"), Ok(Duration::from_secs(172_800)));
-        for text in [
-            "",
-            "h",
-            "1",
-            "0s",
-            "-1h",
-            "1.5h",
-            "1w",
-            "+1h",
-            "367d",
-            "99999999999999999999h",
-            "1é",
-        ] {
-            assert!(parse_interval(text).is_err(), "{text:?}");
-        }
+    fn intervals_are_from_a_second_to_a_year() {
+        assert_eq!(
+            (parse_interval("1s"), parse_interval("366d")),
+            (Ok(SECOND), Ok(DAY * 366))
+        );
+        assert!(parse_interval("999ms").is_err() && parse_interval("367d").is_err());
     }
 
     #[test]

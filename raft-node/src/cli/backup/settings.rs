@@ -8,11 +8,11 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::Duration;
 
-use jiff::{Span, SpanRelativeTo};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
 use object_store::{ClientConfigKey, RetryConfig};
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::{Trust, secret};
+use quorate_names::duration::{self, DAY, MILLISECOND};
 use reqwest::{Certificate, Url};
 
 use super::retry::ATTEMPTS;
@@ -43,7 +43,7 @@ impl Settings {
             match (name.as_str(), name.to_ascii_lowercase().parse::<Key>()) {
                 _ if matches!(value, Ok("")) => {}
                 ("AWS_TIMEOUT", _) => {
-                    silence_max = duration(value?).ok_or_else(|| wrong("expected a time such as 90s or 5m"))?;
+                    silence_max = duration::parse(value?, MILLISECOND..=DAY * 36_500).map_err(|why| wrong(&why))?;
                 }
                 ("AWS_MAX_ATTEMPTS", _) => {
                     let number = value?.parse().map(NonZeroU32::get);
@@ -130,12 +130,6 @@ fn fits_host(text: &str) -> bool {
 
 fn is_name(text: &str, marks: &str) -> bool {
     text.starts_with(char::is_alphanumeric) && text.chars().all(|c| c.is_ascii_alphanumeric() || marks.contains(c))
-}
-
-fn duration(text: &str) -> Option<Duration> {
-    let span = text.parse::<Span>().ok()?;
-    let time = span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
-    time.is_positive().then(|| time.unsigned_abs())
 }
 
 fn certificates(path: &str) -> Result<Vec<Certificate>, String> {

@@ -91,9 +91,7 @@ fn issuer(settings: IssuerSettings) -> Result<Issuer, String> {
 }
 
 fn session_ttl(text: &str) -> Result<u64, String> {
-    let ttl_ms = parse_ttl(text).map_err(|error| error.to_string())?;
-    fields::session_ttl_ms(ttl_ms).map_err(|refused| refused.detail)?;
-    Ok(ttl_ms)
+    parse_ttl(text).map_err(|error| error.to_string())
 }
 
 /// Parses an algorithm name, and checks that it fits the kind of key. HMAC is allowed only with a shared secret:
@@ -201,7 +199,7 @@ mod tests {
             (format!("{URL}algorithms = [\"HS256\"]"), "needs a secret_file"),
             (format!("{URL}algorithms = [\"none\"]"), "is unknown"),
             (format!("{URL}algorithms = []"), "must not be empty"),
-            (format!("{URL}session_ttl = \"400d\""), "ttl_ms must be"),
+            (format!("{URL}session_ttl = \"400d\""), "from 1s to 366d"),
             (format!("{URL}audiences = \"x\""), "unknown field"),
             (
                 format!("{URL}[[issuer]]\nissuer = \"idp\"\naudience = \"b\"\n{URL}"),

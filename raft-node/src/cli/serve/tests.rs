@@ -193,19 +193,6 @@ fn a_sessions_time_has_a_unit_and_bounds() {
     ] {
         assert_eq!(parse_ttl(text), Ok(ms));
     }
-    for text in [
-        "",
-        "1",
-        "s",
-        "-1s",
-        "1.5h",
-        "1w",
-        "1 d",
-        "99999999999999999999d",
-        "999999999999999999d",
-    ] {
-        assert!(parse_ttl(text).is_err(), "{text:?}");
-    }
     let said = |ttl: &str| {
         line(&["--session-ttl", ttl])
             .or(file())

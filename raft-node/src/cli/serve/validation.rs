@@ -2,12 +2,15 @@
 
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use ipnet::IpNet;
 use quorate_api::server::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
+use quorate_names::duration;
 use quorate_service::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
 use quorate_state_machine::VERSION_MAX;
+use quorate_state_machine::limits::{SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
 use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;
 use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
@@ -210,25 +213,11 @@ fn parse_network(setting: &str, text: &str) -> Result<IpNet, InvalidConfig> {
     })
 }
 
-/// Parses a whole number with the unit `s`, `m`, `h` or `d`, and returns milliseconds.
+/// Parses the lifetime of a session, and returns milliseconds.
 pub(super) fn parse_ttl(text: &str) -> Result<u64, InvalidConfig> {
-    let unit_ms = |unit| match unit {
-        "s" => Some(1000_u64),
-        "m" => Some(60 * 1000),
-        "h" => Some(60 * 60 * 1000),
-        "d" => Some(24 * 60 * 60 * 1000),
-        _ => None,
-    };
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let number = text[..digits].parse::<u64>().ok();
-    number
-        .zip(unit_ms(&text[digits..]))
-        .and_then(|(number, unit_ms)| number.checked_mul(unit_ms))
-        .ok_or_else(|| {
-            InvalidConfig(format!(
-                "session-ttl: {text:?} is not a time such as 90s, 15m, 12h or 30d"
-            ))
-        })
+    let bounds = Duration::from_millis(SESSION_TTL_MS_MIN)..=Duration::from_millis(SESSION_TTL_MS_MAX);
+    let ttl = duration::parse(text, bounds).map_err(|why| InvalidConfig(format!("session-ttl: {text:?} is {why}")))?;
+    Ok(ttl.as_millis() as u64)
 }
 
 fn required<T>(value: Option<T>, name: &str) -> Result<T, InvalidConfig> {

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use quorate_client::Client;
+use quorate_names::duration;
 use quorate_state_machine::limits::{LOCK_OWNER_BYTES_MAX, LOCK_TTL_MS_MAX, LOCK_TTL_MS_MIN, LOCK_WAIT_MS_MAX};
 use serde_json::Value;
 
-use crate::global::parse_time;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
@@ -105,21 +105,12 @@ fn require_token(token: Option<u64>) -> Result<u64, Failure> {
 /// Parses a ttl, and checks that it is within the limits of the API.
 pub(super) fn parse_ttl(text: &str) -> Result<Duration, String> {
     let range = Duration::from_millis(LOCK_TTL_MS_MIN)..=Duration::from_millis(LOCK_TTL_MS_MAX);
-    parse_time(text)
-        .ok()
-        .filter(|ttl| range.contains(ttl))
-        .ok_or_else(|| "expected a time from 100ms to 60m, such as 10, 2.5 or 500ms".to_owned())
+    duration::parse(text, range)
 }
 
 /// Parses the value of `--wait`, where 0 means not to wait.
 fn parse_wait(text: &str) -> Result<Duration, String> {
-    if text == "0" {
-        return Ok(Duration::ZERO);
-    }
-    parse_time(text)
-        .ok()
-        .filter(|wait| *wait <= Duration::from_millis(LOCK_WAIT_MS_MAX))
-        .ok_or_else(|| "expected 0, or a time up to 60m, such as 10, 2.5 or 500ms".to_owned())
+    duration::parse(text, Duration::ZERO..=Duration::from_millis(LOCK_WAIT_MS_MAX))
 }
 
 pub(super) fn parse_json(text: &str) -> Result<Value, String> {
