@@ -31,11 +31,6 @@ fn text(file: &Path) -> String {
     std::fs::read_to_string(file).unwrap()
 }
 
-fn unhex(text: &str) -> Vec<u8> {
-    let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
-    (0..text.len()).step_by(2).map(byte).collect()
-}
-
 /// Asserts that the file contains `found`. `UPDATE_SCRIPTS=1` writes the file instead, to record a new format.
 fn assert_file_eq(file: &Path, found: &str) {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() {
@@ -57,7 +52,7 @@ struct Sent {
 impl Sent {
     fn new(line: &str) -> Self {
         let [_, way, bytes] = line.split(' ').collect::<Vec<_>>().try_into().unwrap();
-        let mut wire = BytesMut::from(unhex(bytes).as_slice());
+        let mut wire = BytesMut::from(hex::decode(bytes).unwrap().as_slice());
         let frame = Framing::default()
             .decode(&mut wire)
             .unwrap()
@@ -142,11 +137,10 @@ fn a_snapshot_is_received_and_installed() {
     let of_state = MembershipRecord::decode(&applied.membership).unwrap();
     assert_eq!(of_state.stored, membership.stored);
 
-    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     let pairs = state.read(|view: &dyn View| view.scan(&[], &[0xff], false, usize::MAX).unwrap());
     let rows: Vec<String> = pairs
         .iter()
-        .map(|(key, value)| format!("{} {}", hex(key), hex(value)))
+        .map(|(key, value)| format!("{} {}", hex::encode(key), hex::encode(value)))
         .collect();
     let expected = text(&stored("state-machine/tests/format-1/rows.txt"));
     assert!(rows.iter().eq(expected.lines()), "the rows differ from rows.txt");
@@ -164,7 +158,7 @@ fn memberships_decode_as_recorded() {
     let mut read = String::new();
     for line in text(&stored("state-machine/tests/format-1/log.txt")).lines() {
         let (id, payload) = line.split_once(' ').unwrap();
-        if let EntryPayload::Membership(membership) = decode_payload(unhex(payload).into()).unwrap() {
+        if let EntryPayload::Membership(membership) = decode_payload(hex::decode(payload).unwrap().into()).unwrap() {
             write!(read, "{id}\n{}", members(&membership)).unwrap();
         }
     }

@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn golden_bytes() {
         let slot = encode_slot(9, &mark(70_000));
-        let text: String = slot[..40].iter().map(|b| format!("{b:02x}")).collect();
+        let text = hex::encode(&slot[..40]);
         assert_eq!(
             text,
             "001344010901fb2c0102fc7011010001fb2c01020192baffd6000000000000000000000000000000"

@@ -162,24 +162,26 @@ mod tests {
     /// Data written by older builds must stay readable, so these bytes must never change.
     #[test]
     fn golden_bytes() {
-        let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
         let key = record_key(1, 300);
-        assert_eq!(hex(&key), "00000001000000000000012c");
+        assert_eq!(hex::encode(key), "00000001000000000000012c");
         let mut value = Vec::new();
         encode_record(&key, &record(300, b"abc"), &mut value);
-        assert_eq!(hex(&value), "4001000000000000000700000000000000026162633560dbf1");
+        assert_eq!(
+            hex::encode(&value),
+            "4001000000000000000700000000000000026162633560dbf1"
+        );
         let key = meta_key(1, Meta::Vote);
-        assert_eq!(hex(&key), "0000000101");
+        assert_eq!(hex::encode(key), "0000000101");
         let vote = Vote {
             term: 300,
             leader: 2,
             committed: true,
         };
-        assert_eq!(hex(&encode_vote(&key, &vote)), "4101fb2c01020118d73633");
+        assert_eq!(hex::encode(encode_vote(&key, &vote)), "4101fb2c01020118d73633");
         let key = meta_key(1, Meta::Purged);
-        assert_eq!(hex(&key), "0000000103");
+        assert_eq!(hex::encode(key), "0000000103");
         assert_eq!(
-            hex(&encode_log_id(&key, &record(300, b"").id)),
+            hex::encode(encode_log_id(&key, &record(300, b"").id)),
             "42010702fb2c011567b1a8"
         );
         assert_eq!(meta_key(1, Meta::Committed)[4], 2);

@@ -25,10 +25,6 @@ fn shared_fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("state-machine/tests/format-1")
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// A node's stores, opened as at start-up. They are opened from a copy, because opening writes to them.
 struct Opened {
     dir: NodeDir,
@@ -94,7 +90,7 @@ impl Opened {
     }
 
     fn entries(&self) -> String {
-        let line = |record: &Record| format!("{} {}\n", record.id, hex(&record.payload));
+        let line = |record: &Record| format!("{} {}\n", record.id, hex::encode(&record.payload));
         self.records().iter().map(line).collect()
     }
 
@@ -102,7 +98,7 @@ impl Opened {
         let pairs = self
             .state
             .read(|view: &dyn View| view.scan(&[], &[0xff], false, usize::MAX).unwrap());
-        let line = |(key, value): &(Vec<u8>, Vec<u8>)| format!("{} {}\n", hex(key), hex(value));
+        let line = |(key, value): &(Vec<u8>, Vec<u8>)| format!("{} {}\n", hex::encode(key), hex::encode(value));
         pairs.iter().map(line).collect()
     }
 }

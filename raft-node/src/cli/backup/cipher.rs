@@ -11,8 +11,6 @@ use quorate_client::secret;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::manifest::{hex, unhex};
-
 /// The only supported cipher.
 const CIPHER: &str = "XChaCha20-Poly1305, STREAM-BE32";
 const KEY_BYTES: usize = 32;
@@ -55,13 +53,13 @@ impl Key {
         if !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err("it has characters other than 0-9 and a-f".to_owned());
         }
-        let key = unhex(&digits).and_then(|key| key.try_into().ok());
+        let key = hex::decode(&digits).ok().and_then(|key| key.try_into().ok());
         key.map(Self).ok_or_else(|| format!("it has {} digits", digits.len()))
     }
 
     fn id(&self) -> String {
         let digest = Sha256::new().chain_update(b"quorate backup key").chain_update(self.0);
-        hex(&digest.finalize()[..8])
+        hex::encode(&digest.finalize()[..8])
     }
 }
 
@@ -75,7 +73,7 @@ impl Cipher {
         let encryption = Encryption {
             cipher: CIPHER.to_owned(),
             key_id: key.id(),
-            nonce: hex(&nonce),
+            nonce: hex::encode(nonce),
         };
         (Self::new(key, nonce), encryption)
     }
@@ -112,7 +110,9 @@ impl Cipher {
                 key.id()
             )));
         }
-        let nonce = unhex(&encryption.nonce).and_then(|nonce| nonce.try_into().ok());
+        let nonce = hex::decode(&encryption.nonce)
+            .ok()
+            .and_then(|nonce| nonce.try_into().ok());
         let nonce = nonce.ok_or_else(|| Failure::damaged(format!("the manifest of {name} is damaged: bad nonce")))?;
         Ok(Some(Self::new(key, nonce)))
     }
@@ -139,7 +139,7 @@ impl Cipher {
             aad: text.as_bytes(),
         };
         let mark = self.0.encrypt(MANIFEST_POSITION, true, text);
-        hex(&mark.expect("a manifest is within the cipher's length limit"))
+        hex::encode(mark.expect("a manifest is within the cipher's length limit"))
     }
 }
 

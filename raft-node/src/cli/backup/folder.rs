@@ -10,7 +10,7 @@ use quorate_cli::terminal::exit::Failure;
 
 use super::cipher::{Cipher, Key};
 use super::destination::Destination;
-use super::manifest::{Manifest, sha256, unhex};
+use super::manifest::{Manifest, sha256};
 
 pub(super) const MANIFEST: &str = "manifest.json";
 /// The file with the information needed to resume a backup. It exists while the backup is in progress.
@@ -41,7 +41,7 @@ pub(super) fn piece_name(piece: u64, sha256: &str) -> String {
 /// pieces.
 pub(super) fn parse_piece(name: &str) -> Option<(u64, String)> {
     let (piece, sha256) = name.strip_prefix("piece-")?.split_once('-')?;
-    unhex(sha256).filter(|digest| digest.len() == SHA256_BYTES)?;
+    hex::decode(sha256).ok().filter(|digest| digest.len() == SHA256_BYTES)?;
     Some((piece.parse().ok()?, sha256.to_owned()))
 }
 

@@ -278,7 +278,6 @@ mod tests {
     /// Data written by older builds must stay readable, so these bytes must never change.
     #[test]
     fn golden_bytes() {
-        let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
         let begin = SegmentHeader {
             group: 0,
             first_segment: 1,
@@ -297,12 +296,12 @@ mod tests {
         assert_eq!(found, begin);
         assert_eq!(reader.next(), Some((changes()[0].clone(), true)));
         assert_eq!(
-            hex(&encoder.bytes),
+            hex::encode(&encoder.bytes),
             "7ccd12bd11000000010046010001fb2c0100010101020001030100ffc0a62c2300000002010100000000000000010000000000000000000000\
              000000007061796c6f616420312030"
         );
         assert_eq!(
-            hex(&written()),
+            hex::encode(written()),
             "5e0c0bef2300000002000100000000000000010000000000000000000000000000007061796c6f616420312030ef70b79905000000\
              030041010201005dccdd600700000004004201030101010215f0bdcb0500000005004201010101c8451b01030000000601420100"
         );
