@@ -361,7 +361,7 @@ fn build_info() -> prometheus::Result<IntGaugeVec> {
 
 fn quick_build() -> prometheus::Result<IntGauge> {
     let quick = IntGauge::new("quorate_quick_build", "1 if this build is not optimised, otherwise 0.")?;
-    quick.set(cfg!(quick_build).into());
+    quick.set(quorate_cli::QUICK_BUILD.into());
     Ok(quick)
 }
 

@@ -210,7 +210,9 @@ pub(crate) mod transport_names {
 }
 pub(crate) mod tasks_names {
     #[doc(hidden)]
-    pub use crate::tasks::{print_last_line as tell_last, spawn_critical as spawn_vital};
+    pub use crate::tasks::{
+        print_last_line as tell_last, run_blocking_io as run_blocking, spawn_critical as spawn_vital,
+    };
 }
 
 // The old methods, which have a fixed time-out.

@@ -1,18 +1,16 @@
 //! Spawns the tasks that a node cannot run without, and keeps blocking work from delaying them.
 
 use std::future::Future;
-use std::io::{self, Write};
+use std::io;
 use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
+pub use quorate_cli::terminal::exit::print_last_line;
 use quorate_storage::FatalHook;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 pub use crate::released::tasks_names::*;
-
-/// The time-out for writing the last line to standard error. The process must exit even if the stream's reader hangs.
-const LAST_LINE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Spawns a task whose panic stops the process. A node that kept running without the task would look healthy but could
 /// not answer correctly.
@@ -31,7 +29,7 @@ pub fn spawn_critical(name: &'static str, on_fatal: FatalHook, task: impl Future
 ///
 /// On a single-threaded runtime, as in simulations and tests, the work runs inline instead. A second thread would
 /// finish it at a different moment in each run.
-pub async fn run_blocking<T, E>(work: impl FnOnce() -> Result<T, E> + Send + 'static) -> io::Result<T>
+pub async fn run_blocking_io<T, E>(work: impl FnOnce() -> Result<T, E> + Send + 'static) -> io::Result<T>
 where
     T: Send + 'static,
     E: std::error::Error + Send + Sync + 'static,
@@ -43,7 +41,7 @@ where
     done.map_err(io::Error::other)
 }
 
-/// Like `run_blocking`, but does not wait for the work.
+/// Like `run_blocking_io`, but does not wait for the work.
 pub fn start_blocking(work: impl FnOnce() + Send + 'static) {
     match has_one_thread() {
         true => work(),
@@ -63,13 +61,6 @@ pub fn wait_at_most(limit: Duration, work: impl FnOnce() + Send + 'static) {
         // Returns when the sender is dropped, which a panic does too, or when the time is up.
         let _ = wait.recv_timeout(limit);
     }
-}
-
-/// Prints the process's last line to standard error. The line is lost if that stream is closed or is not being read.
-pub fn print_last_line(line: String) {
-    wait_at_most(LAST_LINE_TIMEOUT, move || {
-        let _ = writeln!(io::stderr(), "{line}");
-    });
 }
 
 fn has_one_thread() -> bool {

@@ -1,7 +1,7 @@
 //! The commands of `quorate` that need only a client of the HTTP API. Most are thin layers over `quorate-client`.
 //!
 //! This crate links neither the server nor the storage. The parser that lists all commands is in `raft-node/src/cli`.
-//! The items here are public only for that parser, and may change in any release.
+//! The items here are public only for `raft-node`, and may change in any release.
 //!
 //! Start reading at [`global`], then [`terminal::exit`] (errors and exit codes) and [`terminal::output`] (printing).
 
@@ -19,3 +19,6 @@ mod pagination;
 pub mod terminal;
 #[doc(hidden)]
 pub mod testing;
+
+/// Whether this build is unoptimised.
+pub const QUICK_BUILD: bool = cfg!(quick_build);

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use crate::files::archive::{self, Archive};
 use crate::node::NodeCore;
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 /// The maximum number of backups that a node holds. One more is refused, unless it can evict a backup that is idle or
 /// was read completely.
@@ -193,7 +193,7 @@ impl<S: StateStore> NodeCore<S> {
         let (state, path) = (self.state.clone(), self.incoming_dir.join(format!("backup-{id}")));
         let parent = self.incoming_dir.clone();
         let (has_files, is_local) = (self.file_storage().is_some(), level != Level::Linearizable);
-        let taken = run_blocking(move || {
+        let taken = run_blocking_io(move || {
             std::fs::create_dir_all(&parent)?;
             state.checkpoint(&path).map_err(std::io::Error::other)?;
             let dir = SnapshotDir::adopt(path);
@@ -246,7 +246,7 @@ impl<S: StateStore> NodeCore<S> {
     async fn read_piece(&self, Reader { state, archive }: Reader, piece: u64) -> std::io::Result<Bytes> {
         let in_archive = |piece: u64| (piece * PIECE_BYTES).saturating_sub(state.pieces().total_bytes());
         let range = in_archive(piece)..in_archive(piece + 1);
-        let mut bytes = run_blocking(move || state.read(piece)).await?.unwrap_or_default();
+        let mut bytes = run_blocking_io(move || state.read(piece)).await?.unwrap_or_default();
         if let Some(archive) = archive {
             let files = self
                 .file_storage()

@@ -12,6 +12,7 @@ use quorate_storage::state::StateStore;
 pub use self::contact::LeaderContact;
 use crate::node::NodeCore;
 use crate::peers::admin::AdminRefusal;
+use crate::raft::quorum::each_has_quorum;
 use crate::raft::types::{Vote, to_stored_vote};
 
 /// The time-out for a hand-over. The new leader needs one round trip to catch up and another for its election.
@@ -135,12 +136,10 @@ impl<S: StateStore> NodeCore<S> {
     pub(crate) fn majority_of_followers_has_whole_log(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let has_whole_log = |id: &u64| {
-            let matched = metrics.replication.as_ref().and_then(|matched| *matched.get(id)?);
-            *id != self.book.id && matched.map(|log_id| log_id.index) >= metrics.last_log_index
-        };
-        let mut configs = metrics.membership_config.membership().get_joint_config().iter();
-        configs.all(|voters| 2 * voters.iter().filter(|id| has_whole_log(id)).count() > voters.len())
+        each_has_quorum(metrics.membership_config.membership().get_joint_config(), |id| {
+            let matched = metrics.replication.as_ref().and_then(|matched| *matched.get(&id)?);
+            id != self.book.id && matched.map(|log_id| log_id.index) >= metrics.last_log_index
+        })
     }
 
     /// Returns the best next leader. It prefers voters that answered recently, then the longest log.

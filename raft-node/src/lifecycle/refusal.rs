@@ -12,7 +12,7 @@ use crate::node::NodeCore;
 use crate::peers::Purpose;
 use crate::peers::confirmed::Refusal;
 use crate::peers::frame::{PROTOCOL_REPORTS, Request};
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 /// The node exits after this time, even if its disk or its peers have not responded.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -28,7 +28,7 @@ pub(crate) async fn exit_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir
         let (Some(dir), message) = (dir, message.clone()) else {
             return;
         };
-        if let Err(error) = run_blocking(move || dir.store_refusal(&message)).await {
+        if let Err(error) = run_blocking_io(move || dir.store_refusal(&message)).await {
             tracing::error!(%error, "failed to record on disk that the cluster has excluded this node: do not start this node again");
         }
     };

@@ -13,7 +13,7 @@ use quorate_storage::state::StateStore;
 use crate::node::NodeCore;
 use crate::peers::confirmed::Progress;
 use crate::peers::resolver;
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 /// How often the notes are stored. A crash loses the updates of at most this period.
 const STORE_EVERY: Duration = Duration::from_secs(5);
@@ -69,7 +69,7 @@ pub(crate) async fn store<S: StateStore>(core: &NodeCore<S>, dir: Arc<NodeDir>) 
 
 /// Writes the notes and returns whether that succeeded.
 async fn write(dir: Arc<NodeDir>, notes: Notes) -> bool {
-    let written = run_blocking(move || dir.store_peer_notes(&notes)).await;
+    let written = run_blocking_io(move || dir.store_peer_notes(&notes)).await;
     written
         .inspect_err(|error| tracing::warn!(%error, "failed to write the file named `PEERS` in the data directory"))
         .is_ok()

@@ -23,7 +23,7 @@ use crate::raft::membership::MembershipRecord;
 use crate::raft::snapshots::{Snapshot, SnapshotMeta};
 use crate::raft::state_machine::Raft;
 use crate::raft::types::{to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 /// The time-out for connecting, and for each request of a transfer except the last one.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -129,7 +129,7 @@ async fn send_part(pool: &Arc<Pool>, to: u64, request: Request) -> Result<(), Se
 async fn read_blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<T, SendError> {
-    let done = run_blocking(work).await;
+    let done = run_blocking_io(work).await;
     done.map_err(|error| SendError::Failed(format!("failed to read the snapshot: {error}")))
 }
 
@@ -217,6 +217,6 @@ impl Receiver {
 }
 
 async fn store_blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> Result<T, String> {
-    let done = run_blocking(work).await;
+    let done = run_blocking_io(work).await;
     done.map_err(|error| format!("failed to store the snapshot: {error}"))
 }

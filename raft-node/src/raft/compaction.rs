@@ -20,7 +20,7 @@ pub use self::trigger::CompactionTrigger;
 use crate::node::NodeCore;
 use crate::raft::runtime::SeededRng;
 use crate::raft::snapshots::Snapshots;
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between a snapshot and the next one triggered by log size. Each snapshot costs a flush.
@@ -96,7 +96,7 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             // Reclaim disk space before taking the snapshot, because the snapshot's hard links would keep obsolete
             // files from being freed.
             let (state, log) = (core.state.clone(), log.clone());
-            let reclaimed = run_blocking(move || {
+            let reclaimed = run_blocking_io(move || {
                 log.reclaim();
                 state.reclaim()
             });

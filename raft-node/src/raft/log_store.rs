@@ -15,7 +15,7 @@ use crate::raft::membership::{to_entry, to_record};
 use crate::raft::types::{
     Entry, LogId, TypeConfig, Vote, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote,
 };
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 /// The maximum size of one append. A follower that is far behind gets pieces that can be sent and synced within the
 /// append time-out.
@@ -140,7 +140,7 @@ impl<L: LogStore> RaftLogStorage<TypeConfig> for RaftLog<L> {
         // `compaction`).
         let upto = to_stored_log_id(log_id);
         let sync_state = self.sync_state.clone();
-        run_blocking(move || sync_state(upto)).await?;
+        run_blocking_io(move || sync_state(upto)).await?;
         self.log.purge(upto, ignore());
         Ok(())
     }

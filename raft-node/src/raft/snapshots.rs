@@ -16,7 +16,7 @@ use quorate_storage::transfer::SnapshotDir;
 
 use crate::raft::membership::MembershipRecord;
 use crate::raft::types::{LogId, TypeConfig, to_raft_log_id};
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 /// A snapshot's files, which are deleted when their last reader is done. `None` if they could not be written; the next
@@ -142,7 +142,7 @@ impl<S: StateStore> Snapshots<S> {
 
     async fn take(&self) -> io::Result<Snapshot> {
         let (state, shared) = (self.state.clone(), self.shared.clone());
-        run_blocking(move || {
+        run_blocking_io(move || {
             std::fs::create_dir_all(&shared.dir)?;
             let number = shared.taken.fetch_add(1, Ordering::Relaxed);
             let path = shared.dir.join(format!("checkpoint-{number}"));

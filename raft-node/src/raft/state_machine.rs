@@ -27,7 +27,7 @@ use crate::raft::membership::MembershipRecord;
 use crate::raft::snapshots::{Snapshot, SnapshotFiles, SnapshotMeta, Snapshots};
 use crate::raft::types::{Entry, EntryPayload, LogId, StoredMembership, TypeConfig, to_raft_log_id, to_stored_log_id};
 use crate::raft::watchers::Watchers;
-use crate::tasks::run_blocking;
+use crate::tasks::run_blocking_io;
 
 /// The maximum number of entries in one write to the state. An apply call may bring thousands when a node catches up,
 /// and a write's changes stay in memory until it is done.
@@ -351,7 +351,7 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
         let snapshot = snapshot.ok_or_else(|| io::Error::other("the snapshot has no files"))?;
         let state = self.state.clone();
         self.cache = RowCache::default();
-        let applied = run_blocking(move || state.install(snapshot.path())).await?;
+        let applied = run_blocking_io(move || state.install(snapshot.path())).await?;
         if is_planted(Bug::DedupMissingFromSnapshot) {
             let rows = vec![dedup_rows(SpaceId::MAIN)];
             self.state.write(rows, &applied).map_err(io::Error::other)?;

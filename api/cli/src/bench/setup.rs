@@ -121,7 +121,7 @@ impl Setup {
 }
 
 async fn warn_of_quick_builds(http: &Http) {
-    let this = cfg!(quick_build).then(|| "this command".to_owned());
+    let this = crate::QUICK_BUILD.then(|| "this command".to_owned());
     let nodes = http.nodes_with_quick_build().await;
     let nodes = nodes.iter().map(|node| node.origin().ascii_serialization());
     let quick: Vec<String> = this.into_iter().chain(nodes).collect();

@@ -231,8 +231,8 @@ pub fn usage(error: &clap::Error) -> ExitCode {
     ExitCode::from(USAGE)
 }
 
-/// Prints a line to standard error. The line is lost if that stream is closed or is not being read.
-fn print_last_line(line: String) {
+/// Prints the process's last line to standard error. The line is lost if that stream is closed or is not being read.
+pub fn print_last_line(line: String) {
     let (done, wait) = mpsc::channel::<()>();
     let _ = std::thread::Builder::new().spawn(move || {
         let _ = writeln!(std::io::stderr(), "{line}");
