@@ -5,6 +5,7 @@
 //! node seems alive but answers no writes.
 
 pub(crate) mod guard;
+mod hangs;
 
 use std::io;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 pub use self::guard::DiskGuard;
+use self::hangs::{Action, Disk, History, Timeouts};
 use crate::node::NodeCore;
 
 /// How often free space is checked. At its top rate of about 200 MB/s a node writes 100 MB in this time, which is less
@@ -81,42 +83,33 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
 /// pauses its heartbeats, which must not be mistaken for its death. So a node whose disk hung starts no election on a
 /// time-out until that pause is over. It still replaces a leader whose process has exited.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
-    let mut hung_since = None::<Instant>;
-    let mut behind_since = None::<Instant>;
-    let heartbeat_pause = Duration::from_millis(core.raft.config().quorum_loss_probe_interval.unwrap_or(0));
-    let mut may_campaign_at = Instant::now();
+    let timeouts = Timeouts {
+        election_max,
+        heartbeat_pause: Duration::from_millis(core.raft.config().quorum_loss_probe_interval.unwrap_or(0)),
+    };
+    let mut history = History::default();
     let mut ticks = tokio::time::interval(HANG_CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        let hangs = oldest().is_some_and(|age| age > election_max);
-        if hangs && hung_since.is_none() {
+        let disk = match oldest().is_some_and(|age| age > election_max) {
+            false => Disk::Works,
+            true if core.leads() && core.majority_of_followers_has_whole_log() => Disk::HangsBehindFollowers,
+            true => Disk::Hangs,
+        };
+        if disk != Disk::Works && !history.hangs() {
             tracing::warn!("the disk hangs: a Raft log write has not finished within the election time-out");
         }
-        let now = Instant::now();
-        hung_since = hangs.then(|| hung_since.unwrap_or(now));
-        if hangs {
-            may_campaign_at = now + heartbeat_pause;
-        }
-        core.raft.runtime_config().elect(now >= may_campaign_at);
-        if !(hangs && core.leads() && core.majority_of_followers_has_whole_log()) {
-            behind_since = None;
-            // After a long hang, hand over even if the followers lack entries. They may lag only because the missing
-            // entries must be read from this disk, or because they cannot reach this node.
-            if hung_since.is_some_and(|since| now - since > election_max * 8) {
-                core.hand_over().await;
+        let decision = hangs::decide(history, disk, Instant::now(), timeouts);
+        history = decision.history;
+        core.raft.runtime_config().elect(decision.may_campaign);
+        match decision.action {
+            Action::Wait => {}
+            Action::HandOver => core.hand_over().await,
+            Action::Exit => {
+                let why = "the disk hangs, and nobody has taken leadership over, so this node stops";
+                return (core.on_fatal)(why.to_owned());
             }
-            continue;
-        }
-        let behind_for = now - *behind_since.get_or_insert(now);
-        if behind_for > election_max * 5 {
-            (core.on_fatal)("the disk hangs, and nobody has taken leadership over, so this node stops".to_owned());
-            return;
-        }
-        // Wait before handing over. If all nodes share a disk that stalled, the followers may merely have finished
-        // their writes a moment before this node.
-        if behind_for > election_max {
-            core.hand_over().await;
         }
     }
 }

@@ -133,7 +133,8 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Returns whether the followers that have synced all of this leader's entries form a majority without the leader.
-    pub(crate) fn majority_of_followers_has_whole_log(&self) -> bool {
+    #[doc(hidden)]
+    pub fn majority_of_followers_has_whole_log(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         each_has_quorum(metrics.membership_config.membership().get_joint_config(), |id| {

@@ -75,10 +75,9 @@ async fn a_leader_whose_disk_hangs_exits_if_no_node_takes_over() {
     let leader = cluster.leader().await;
     cluster.until_version(VERSION_MAX).await;
     until("the leader knows that all nodes have its whole log", || {
-        let metrics = cluster.nodes[leader].core.raft.metrics().borrow_watched().clone();
-        let mut matched = metrics.replication?.into_values();
-        matched
-            .all(|log_id| log_id.map(|log_id| log_id.index) == metrics.last_log_index)
+        cluster.nodes[leader]
+            .core
+            .majority_of_followers_has_whole_log()
             .then_some(())
     })
     .await;
@@ -94,21 +93,20 @@ async fn a_leader_whose_disk_hangs_exits_if_no_node_takes_over() {
     cluster.nodes[leader].stop().await;
 }
 
-/// Handing over would not help, because a new leader would also need this node's disk for a majority.
+/// The leader waits longer in this case, because a new leader would also need this node's disk for a majority. The unit
+/// tests in `disk/hangs.rs` check how long.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_disk_hangs_waits_longer_while_the_others_are_no_majority() {
+async fn a_leader_whose_disk_hangs_hands_over_even_if_the_others_are_no_majority() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let (node, behind) = (&cluster.nodes[leader], (leader + 1) % 3);
     cluster.nodes[behind].stop().await;
     node.write(create_room("lobby")).await.unwrap();
+    assert!(!node.core.majority_of_followers_has_whole_log());
     let vote = || node.core.raft.metrics().borrow_watched().vote;
     let before = vote();
     node.disk_hangs.store(true, Ordering::Relaxed);
-    // The hand-over begins after 4.8 s. With a majority of current followers it would begin after 0.6 s.
-    let start = Instant::now();
     until("the leader hands over", || (vote() != before).then_some(())).await;
-    assert!(start.elapsed() > Duration::from_secs(4), "{:?}", start.elapsed());
     assert_eq!(*node.fatal_error.lock().unwrap(), None);
     for n in (0..3).filter(|n| *n != behind) {
         cluster.nodes[n].stop().await;
@@ -128,8 +126,19 @@ async fn followers_start_no_election_until_their_disks_work_again() {
     }
     // The followers keep their idle connections, so the leader is silent for them and not lost.
     cluster.nodes[leader].core.raft.runtime_config().heartbeat(false);
-    // An election would begin within 1.2 s.
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    // A second cluster with working disks shows that enough time has passed: its silent leaders are replaced twice.
+    let healthy = Cluster::start(3).await;
+    let first_leader = &healthy.nodes[healthy.leader().await];
+    let healthy_term = || first_leader.core.raft.metrics().borrow_watched().current_term;
+    let first_term = healthy_term();
+    for node in &healthy.nodes {
+        node.core.raft.runtime_config().heartbeat(false);
+    }
+    until("the healthy cluster has held two elections", || {
+        (healthy_term() >= first_term + 2).then_some(())
+    })
+    .await;
+    healthy.stop().await;
     assert_eq!(term(), before);
     for follower in followers {
         follower.disk_hangs.store(false, Ordering::Relaxed);
