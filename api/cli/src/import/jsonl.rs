@@ -145,7 +145,7 @@ impl Format for JsonLines {
 /// `reply_to` yet.
 fn parse(line: &TextLine) -> Result<(InputLine, BatchMessage), String> {
     if line.replaced_bytes > 0 {
-        return Err("is not UTF-8: give its encoding with --encoding, such as windows-1252".to_owned());
+        return Err("is not valid in its encoding, which is UTF-8 unless --encoding names another".to_owned());
     }
     let mut given: InputLine = serde_json::from_str(&line.text).map_err(|error| {
         // Exports from other systems have different fields, and are often one JSON value that spans many lines.

@@ -42,6 +42,9 @@ pub(crate) struct Summary {
     half_written: Vec<String>,
     /// The number of bytes that were invalid in the file's encoding and were replaced.
     replaced_bytes: u64,
+    /// Whether `--encoding` was given.
+    #[serde(skip)]
+    encoding_given: bool,
     /// The room's last seq after the last batch, or `None` if nothing was sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_seq: Option<u64>,
@@ -63,10 +66,11 @@ impl Summary {
             text.push_str(&format!(", {understood} understood"));
         }
         if self.replaced_bytes > 0 {
-            text.push_str(&format!(
-                ", {} bytes that are not UTF-8 replaced (a new room and --encoding keep them)",
-                self.replaced_bytes
-            ));
+            let what = match self.encoding_given {
+                true => "that are invalid in the file's encoding replaced",
+                false => "that are not UTF-8 replaced (a new room and --encoding keep them)",
+            };
+            text.push_str(&format!(", {} bytes {what}", self.replaced_bytes));
         }
         for name in &self.half_written {
             text.push_str(&format!(
@@ -89,6 +93,7 @@ pub(crate) async fn import(
     let now = SystemTime::now();
     let mut summary = Summary {
         room: room.to_owned(),
+        encoding_given: sources.iter().any(|source| source.encoding.is_some()),
         ..Summary::default()
     };
     let mut totals = Vec::new();

@@ -205,5 +205,5 @@ fn an_invalid_line_is_refused_with_the_reason() {
         ended: true,
     };
     let why = JsonLines::new("f").check(1, &replaced).expect_err("no text");
-    assert!(why.contains("is not UTF-8"), "{why}");
+    assert!(why.contains("is not valid in its encoding"), "{why}");
 }

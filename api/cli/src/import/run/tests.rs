@@ -179,6 +179,22 @@ fn log(count: usize) -> (Vec<u8>, Vec<String>) {
 }
 
 #[tokio::test]
+async fn the_summary_recommends_an_encoding_only_if_none_was_given() {
+    let directory = TempDir::new().expect("a directory");
+    let files = [file(&directory, "2004-11-15_x.txt", b"[12:59] <ann> \xff\n")];
+    for encoding in [None, Some(encoding_rs::UTF_8), Some(encoding_rs::GBK)] {
+        let client = testing::client(&Store::start().await.url);
+        let mut sources = irc_sources(&files, None, encoding, false).expect("a source");
+        let text = import(&client, "r", &mut sources, 10, None)
+            .await
+            .expect("an import")
+            .text();
+        assert!(text.contains("replaced"), "{text}");
+        assert_eq!(text.contains("--encoding"), encoding.is_none(), "{text}");
+    }
+}
+
+#[tokio::test]
 async fn every_line_becomes_one_message_in_order() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
     let bytes = b"=== ann joined\r\n[12:59] <ann > hi \r\n\n[01:00]  * bob waves\n[01:00] <root> x\xff\xfey\xe2\x82\n[01:01] <a b> last\n";
