@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::ANN;
 use crate::harness::Node;
-use crate::sockets::TestServer;
+use crate::server::sockets::TestServer;
 
 fn client(served: &TestServer) -> Client {
     Client::new(&[format!("http://{}", served.addr)], Options::default()).unwrap()

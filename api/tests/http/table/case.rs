@@ -8,8 +8,8 @@ use quorate_api::Limits;
 use quorate_service::replica::{AdminError, NodeStatus, ReplicaError};
 
 use super::fixture::Fixture;
+use crate::accounts::identities;
 use crate::harness::request;
-use crate::identities;
 
 #[derive(Clone)]
 pub(super) struct Case {

@@ -8,8 +8,8 @@ use quorate_state_machine::{Command, CreateUser};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
+use crate::accounts::identities;
 use crate::harness::Node;
-use crate::identities;
 use crate::memory::MemoryReplica;
 
 /// An idempotency key that every caller has already used for a different request.

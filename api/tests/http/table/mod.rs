@@ -82,7 +82,7 @@ const NOWHERE: &str = "/nothing/at/all";
 /// Codes that no request in the table can cause, each with the reason.
 const ABSENT: [(&str, &str); 1] = [(
     "internal",
-    "only a bug causes it; see `errors::a_panic_is_a_500_and_the_node_goes_on`",
+    "only a bug causes it; see `conventions::errors::a_panic_is_a_500_and_the_node_goes_on`",
 )];
 
 /// Returns the reason why a documented cell has no case, or `None` if it must have one. The document lists the same

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::case::{RequestSpec, parse};
 use super::fixture::Fixture;
 use crate::contract;
-use crate::openapi::operations;
+use crate::conventions::openapi::operations;
 
 pub(super) struct Route {
     pub(super) method: String,

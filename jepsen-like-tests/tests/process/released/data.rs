@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 
 use super::answers::lost;
 use super::{FORMAT_1, FORMAT_2, Release, Unpacked, by, golden, provided};
-use crate::backup::new_cluster_folder;
+use crate::storage::backup::new_cluster_folder;
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// A hundred years, so that the recorded position stays in the journal.

@@ -10,7 +10,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::by;
-use crate::edits::send_until_status;
+use crate::chat::edits::send_until_status;
 
 /// A user who signs in, takes a lock, writes and edits under it, and gives it back, again and again.
 pub(super) struct Regular<'a> {

@@ -1,0 +1,4 @@
+//! Tests signing in and sessions.
+
+pub(crate) mod identities;
+mod sessions;

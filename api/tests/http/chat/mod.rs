@@ -1,0 +1,9 @@
+//! Tests users, rooms, messages, search and notifications.
+
+mod edits;
+mod entities;
+mod message_cache;
+mod messages;
+mod names;
+mod notifications;
+pub(crate) mod search;

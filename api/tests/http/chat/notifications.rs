@@ -1,0 +1,249 @@
+//! Tests notifications as a web hook receives them. Every URL here points to a listener that the test starts.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use axum::Router;
+use http::{StatusCode, Uri};
+use jiff::{SignedDuration, Timestamp};
+use quorate_api::ApiConfig;
+use quorate_service::replica::{RaftState, ReplicaError};
+use quorate_state_machine::Command;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+
+use crate::harness::{Node, Reply, with_timeout};
+use crate::streams::room_stream::Stream;
+
+const ANN: (&str, &str) = ("x-quorate-user", "ann");
+const BOB: (&str, &str) = ("x-quorate-user", "bob");
+
+/// A web hook receiver. The first request to a path like `/503` gets that status, `/hang` never gets a response, and
+/// all other requests get 200.
+struct Hook {
+    port: u16,
+    got: Arc<Mutex<Vec<(String, Value)>>>,
+}
+
+impl Hook {
+    async fn start() -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (port, got) = (listener.local_addr().unwrap().port(), Arc::default());
+        let hook = Self { port, got };
+        let got = Arc::clone(&hook.got);
+        let answer = move |uri: Uri, body: String| {
+            let path = uri.path()[1..].to_owned();
+            let mut got = got.lock().unwrap();
+            let is_first = got.iter().all(|(earlier, _)| *earlier != path);
+            got.push((path.clone(), serde_json::from_str(&body).unwrap()));
+            async move {
+                if path == "hang" {
+                    std::future::pending::<()>().await;
+                }
+                let status = path.parse().ok().filter(|_| is_first).unwrap_or(StatusCode::OK);
+                (status, [("location", "/redirected"), ("retry-after", "2")])
+            }
+        };
+        tokio::spawn(axum::serve(listener, Router::new().fallback(answer)).into_future());
+        hook
+    }
+
+    async fn register(&self, node: &Node, who: (&str, &str), host: &str, name: &str) -> Reply {
+        let body = json!({"url": format!("http://{host}:{}/{name}", self.port)});
+        let path = format!("/v1/me/devices/{name}/push");
+        node.send("PUT", &path, &[who], body.to_string()).await
+    }
+
+    async fn add(&self, node: &Node, who: (&str, &str), name: &str) {
+        self.register(node, who, "127.0.0.1", name).await.expect(204);
+    }
+
+    fn texts(&self, name: &str) -> Vec<Value> {
+        let got = self.got.lock().unwrap();
+        let there = got.iter().filter(|(path, _)| path == name);
+        there.map(|(_, body)| body["text"].clone()).collect()
+    }
+
+    /// Asserts that the device has received exactly these texts. Notifications arrive in order, so no earlier one can
+    /// follow the last of them.
+    async fn expect(&self, name: &str, texts: &[&str]) {
+        until(async || self.texts(name).len() >= texts.len()).await;
+        assert_eq!(self.texts(name), texts, "{name}");
+    }
+}
+
+async fn until(holds: impl AsyncFn() -> bool) {
+    with_timeout(async {
+        while !holds().await {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    })
+    .await;
+}
+
+async fn until_counted(node: &Node, outcome: &str, count: u64) {
+    let line = format!("quorate_notifications_total{{outcome=\"{outcome}\"}} {count}\n");
+    until(async || String::from_utf8_lossy(&node.get("/metrics").await.body).contains(&line)).await;
+}
+
+fn allowing_loopback() -> ApiConfig {
+    let mut config = ApiConfig::default();
+    config.accounts.outgoing_allowed = vec!["127.0.0.1/32".parse().unwrap()];
+    config
+}
+
+async fn start() -> (Node, Hook) {
+    let node = Node::with_fixtures_and(allowing_loopback()).await;
+    node.replica.notifies.store(true, Ordering::Relaxed);
+    let room = json!({"room": "tea", "kind": "group", "title": "Tea", "members": ["ann", "bob"]});
+    node.post("/v1/rooms", room).await.expect(201);
+    (node, Hook::start().await)
+}
+
+async fn mention_both(node: &Node, text: &str) {
+    let message = json!({"text": text, "mentions": ["ann", "bob"]});
+    node.post("/v1/rooms/tea/messages", message).await.expect(201);
+}
+
+fn claims(node: &Node) -> usize {
+    let writes = node.replica.writes.lock().unwrap();
+    let commands = writes.iter().map(|(envelope, _)| &envelope.command);
+    commands.filter(|it| matches!(it, Command::ClaimDue(_))).count()
+}
+
+#[tokio::test]
+async fn only_messages_that_no_feed_delivered_are_notified() {
+    let (node, hook) = start().await;
+    hook.add(&node, ANN, "ann").await;
+    hook.register(&node, BOB, "localhost", "bob").await.expect(204);
+    let mut feed = Stream::open(&node, "/v1/stream", &[ANN]).await;
+    mention_both(&node, "while open").await;
+    hook.expect("bob", &["while open"]).await;
+    mention_both(&node, "just before closing").await;
+    while feed.next().await.unwrap().data["seq"] != 2 {}
+    drop(feed);
+    until(async || String::from_utf8_lossy(&node.get("/metrics").await.body).contains("quorate_http_streams 0")).await;
+    mention_both(&node, "closed").await;
+    hook.expect("ann", &["closed"]).await;
+
+    let first = hook.got.lock().unwrap()[0].1.clone();
+    let expected = json!({
+        "id": first["id"].as_str().unwrap(), "user": "bob", "room": "tea", "title": "Tea", "seq": 1, "sender": "root",
+        "text": "while open", "reason": "mention",
+    });
+    assert_eq!(first, expected);
+}
+
+#[tokio::test]
+async fn only_429_and_503_are_retried_and_a_hanging_endpoint_blocks_no_other() {
+    let (node, hook) = start().await;
+    for name in ["hang", "307", "404", "410", "429", "500", "503"] {
+        hook.add(&node, ANN, name).await;
+    }
+    mention_both(&node, "one").await;
+    until_counted(&node, "gone", 2).await;
+    mention_both(&node, "two").await;
+    for name in ["429", "503"] {
+        hook.expect(name, &["one", "one", "two"]).await;
+    }
+    for name in ["307", "500"] {
+        hook.expect(name, &["one", "two"]).await;
+    }
+    for name in ["hang", "404", "410"] {
+        hook.expect(name, &["one"]).await;
+    }
+    hook.expect("redirected", &[]).await;
+    let list = node.send_empty("GET", "/v1/me/devices", &[ANN]).await.json();
+    let left: Vec<&Value> = list["devices"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| &it["device"])
+        .collect();
+    assert_eq!(left, ["307", "429", "500", "503", "hang"]);
+}
+
+#[tokio::test]
+async fn a_notification_is_not_retried_once_its_message_is_read() {
+    let (node, hook) = start().await;
+    hook.add(&node, ANN, "503").await;
+    mention_both(&node, "one").await;
+    hook.expect("503", &["one"]).await;
+    let read = node
+        .send("PUT", "/v1/rooms/tea/receipts", &[ANN], r#"{"read":1}"#)
+        .await;
+    assert!(read.status.is_success());
+    until_counted(&node, "silent", 1).await;
+    hook.expect("503", &["one"]).await;
+}
+
+#[tokio::test]
+async fn quiet_hours_are_those_of_the_users_zone() {
+    let (node, hook) = start().await;
+    let in_hours = |hours| (Timestamp::now() + SignedDuration::from_hours(hours)).to_string()[11..16].to_owned();
+    for (who, zone) in [(ANN, "Asia/Tokyo"), (BOB, "UTC")] {
+        hook.add(&node, who, who.1).await;
+        let hours = json!({"from": in_hours(8), "to": in_hours(10), "time_zone": zone});
+        let (path, settings) = ("/v1/me/notifications", json!({"level": "all", "quiet_hours": hours}));
+        node.send("PUT", path, &[who], settings.to_string()).await.expect(204);
+        assert_eq!(node.send_empty("GET", path, &[who]).await.json(), settings);
+    }
+    node.send_messages("tea", &["plain"]).await;
+    hook.expect("bob", &["plain"]).await;
+    until_counted(&node, "silent", 1).await;
+    hook.expect("ann", &[]).await;
+}
+
+#[tokio::test]
+async fn only_one_of_two_apparent_leaders_sends() {
+    let (node, hook) = start().await;
+    let _deposed = Node::with_replica(node.replica.clone(), allowing_loopback());
+    hook.add(&node, ANN, "ann").await;
+    mention_both(&node, "one").await;
+    // Both nodes find the notification before either claims it, and the first claim has to be retried.
+    node.replica.hold_reads(true);
+    until(async || node.replica.reads_waiting.load(Ordering::Relaxed) == 2).await;
+    node.replica
+        .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
+    node.replica.hold_reads(false);
+    until(async || claims(&node) >= 3).await;
+    mention_both(&node, "two").await;
+    hook.expect("ann", &["one", "two"]).await;
+}
+
+#[tokio::test]
+async fn a_forbidden_address_is_not_reached_by_host_name_or_by_ip() {
+    let (lenient, hook) = start().await;
+    lenient.replica.set_status(|status| status.state = RaftState::Follower);
+    hook.add(&lenient, ANN, "allowed-earlier").await;
+    let node = Node::with_replica(lenient.replica.fork(), ApiConfig::default());
+    node.replica.notifies.store(true, Ordering::Relaxed);
+    for host in ["127.0.0.1", "0x7f.1", "2130706433", "127.0.0.1.", "[::ffff:127.0.0.1]"] {
+        let problem = hook.register(&node, ANN, host, "d").await.problem(400, "bad_request");
+        assert!(problem["detail"].as_str().unwrap().contains("--outgoing-allow"));
+    }
+    hook.register(&node, ANN, "localhost", "named").await.expect(204);
+    mention_both(&node, "one").await;
+    until_counted(&node, "forbidden", 2).await;
+    assert!(hook.got.lock().unwrap().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_devices_or_changes_the_store_is_left_alone() {
+    let (node, hook) = start().await;
+    let after_a_minute = async || {
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        (
+            claims(&node),
+            std::mem::take(&mut *node.replica.reads.lock().unwrap()).len(),
+        )
+    };
+    mention_both(&node, "nobody has a device").await;
+    assert_eq!(after_a_minute().await, (0, 0));
+    hook.add(&node, ANN, "ann").await;
+    after_a_minute().await;
+    node.send_messages("tea", &["calls", "nobody"]).await;
+    assert_eq!(after_a_minute().await.0, 1, "one claim advances the mark");
+    assert_eq!(after_a_minute().await, (1, 0));
+}

@@ -1,0 +1,9 @@
+//! Tests what all routes have in common: errors, headers, pagination and the OpenAPI document.
+
+mod errors;
+mod headers;
+pub(crate) mod openapi;
+mod outages;
+mod pagination;
+mod request_rules;
+mod secrets;

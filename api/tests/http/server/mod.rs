@@ -1,0 +1,8 @@
+//! Tests connections, HTTP/2, TLS, CORS and the web page.
+
+mod cors;
+mod http2;
+mod other_protocol;
+pub(crate) mod sockets;
+mod tls;
+mod web_page;

@@ -1,0 +1,8 @@
+//! Tests room streams, user feeds and WebSockets.
+
+mod backlog;
+mod many_readers;
+mod presence;
+pub(crate) mod room_stream;
+mod user_feed;
+mod websocket;

@@ -1,0 +1,11 @@
+//! Tests sessions, messages, streams, search and notifications on a real cluster.
+
+pub(crate) mod edits;
+mod feeds;
+mod message_cache;
+mod names;
+mod notifications;
+mod search;
+mod sessions;
+mod streams;
+mod websockets;

@@ -1,0 +1,11 @@
+//! Tests nodes that join, leave, lose their data, or change their address or version.
+
+mod address_changes;
+mod dns;
+mod membership;
+mod refused_changes;
+mod replaced_node;
+mod rollback;
+mod self_replacement;
+mod versions;
+mod wiped_node;

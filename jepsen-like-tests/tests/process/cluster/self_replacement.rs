@@ -1,0 +1,139 @@
+//! `--replace-if-empty`: a node restarts with the same settings and an empty directory, as a Kubernetes pod may.
+
+use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT};
+use quorate_torture::http::Call;
+use quorate_torture::wait::eventually;
+
+use crate::storage::backup::{path_str, quorate};
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+
+/// Waits until exactly these nodes are members, and all of them are voters and up to date.
+async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
+    eventually("the voters are as expected", JOIN_TIMEOUT, async || {
+        supervise(cluster);
+        let members = cluster.membership(1).await?;
+        let nodes = members["nodes"].as_array().unwrap().iter();
+        let is_so = nodes
+            .map(|node| (node["role"] == "voter").then(|| node["id"].as_u64()))
+            .eq(expected.map(|id| Some(Some(id))));
+        anyhow::ensure!(is_so && members["failures_tolerated"] == 1, "{members}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+}
+
+/// Restarts node 2 if it has exited, as a kubelet does.
+fn supervise(cluster: &Cluster) {
+    if !cluster.node(2).process().is_running() {
+        cluster.restart(2).unwrap();
+    }
+}
+
+async fn lose_disk(cluster: &Cluster, id: u64) {
+    cluster.kill(id).await.unwrap();
+    cluster.wipe(id).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_majority() {
+    let cluster = Cluster::options()
+        .serve_args(&["--replace-if-empty"])
+        .start()
+        .await
+        .unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    expect_voters(&cluster, [1, 2, 3]).await;
+
+    lose_disk(&cluster, 2).await;
+    cluster.kill(3).await.unwrap();
+    cluster.restart(2).unwrap();
+    eventually("the node says why it waits", WAIT_LIMIT, async || {
+        supervise(&cluster);
+        let log = cluster.node(2).process().log_since(0);
+        log.contains("joining the cluster").then_some(()).ok_or(log)
+    })
+    .await
+    .unwrap();
+    cluster.restart(3).unwrap();
+    expect_voters(&cluster, [1, 3, 102]).await;
+
+    // A node that still has its data keeps its id.
+    cluster.terminate(2, WAIT_LIMIT).await.unwrap();
+    cluster.restart(2).unwrap();
+    cluster.wait_ready(&[2]).await.unwrap();
+    expect_voters(&cluster, [1, 3, 102]).await;
+
+    // The node loses its data again, and starts while no peer is running to tell it that its id is taken.
+    lose_disk(&cluster, 2).await;
+    cluster.kill_together(&[1, 3]).await.unwrap();
+    cluster.restart(2).unwrap();
+    eventually("it has started", WAIT_LIMIT, async || {
+        cluster.expect(2, Call::get("/livez"), 200).await
+    })
+    .await
+    .unwrap();
+    cluster.restart(1).unwrap();
+    cluster.restart(3).unwrap();
+    expect_voters(&cluster, [1, 3, 202]).await;
+    cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+
+    // An operator removes the node. No member then has its address, so the node must find out that each of its earlier
+    // ids is used up.
+    lose_disk(&cluster, 2).await;
+    eventually("the node is removed", WAIT_LIMIT, async || {
+        let answer = cluster.request_removal(1, 202).await?;
+        anyhow::ensure!(matches!(answer.status, 204 | 404), "{answer}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+    expect_voters(&cluster, [1, 3, 302]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_restored() {
+    let options = Cluster::options().serve_args(&["--replace-if-empty"]);
+    let cluster = options.start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    let place = cluster.folder().join("backups");
+    quorate(&cluster, &["backup", "create", path_str(&place)], 0).await;
+
+    // The operator forgets to wipe node 3, so node 2 learns from it that its id is taken.
+    lose_disk(&cluster, 1).await;
+    lose_disk(&cluster, 2).await;
+    cluster.restart(2).unwrap();
+    eventually("the node has a new id", WAIT_LIMIT, async || {
+        supervise(&cluster);
+        let log = cluster.node(2).process().log_since(0);
+        log.contains("joining the cluster").then_some(()).ok_or(log)
+    })
+    .await
+    .unwrap();
+    lose_disk(&cluster, 3).await;
+
+    let first = cluster.node(1);
+    let restore = [
+        "backup",
+        "restore",
+        path_str(&place),
+        "--data-dir",
+        path_str(first.data()),
+    ];
+    quorate(&cluster, &restore, 0).await;
+    cluster.restart(1).unwrap();
+    eventually("the restored node says what it waits for", WAIT_LIMIT, async || {
+        cluster.expect(1, Call::get("/livez"), 200).await?;
+        let answer = cluster.expect(1, Call::get("/readyz"), 503).await?;
+        anyhow::ensure!(answer.to_string().contains("the nodes [2, 3]"), "{answer}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+
+    cluster.restart(3).unwrap();
+    expect_voters(&cluster, [1, 2, 3]).await;
+    cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+}

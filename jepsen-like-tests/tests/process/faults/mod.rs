@@ -1,0 +1,7 @@
+//! Tests the fault injection, the workloads and the program `torture`.
+
+mod every_fault;
+mod fault_effects;
+mod killed_run;
+mod torture;
+mod workloads;

@@ -1,0 +1,6 @@
+//! Tests what operators set up around a node: the audit, TLS, containers and log collectors.
+
+mod audit;
+mod blocked_log_output;
+mod pid_1;
+mod tls;

@@ -1,0 +1,7 @@
+//! Tests backups, uploaded files, damaged data and full disks.
+
+pub(crate) mod backup;
+mod bucket;
+mod damaged_files;
+mod files;
+mod full_disks;
