@@ -1,96 +1,21 @@
-//! Script verbs for push notifications, and the tests that are too large for a script.
+//! Tests push notifications in quantities that are too large for a script.
 
 use std::collections::BTreeSet;
 
 use quorate_state_machine::chat::push::{
-    ClaimDue, DueRange, FindDue, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices,
-    Notification, NotifyLevel, PushCursor, PushKey, PushSettings, PutDevice, PutNotifications, QuietHours, Target,
-    WebPushKeys, has_devices,
+    ClaimDue, DueRange, FindDue, GetNotifications, GetPushKey, ListDevices, NotifyLevel, PushCursor, has_devices,
 };
-use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId, UserId};
+use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId};
 
-use crate::line::Part;
 use crate::new_epoch::begin_new_epoch;
-use crate::scripts::{commands, word};
-use crate::show;
+use crate::scripts::commands;
 use crate::world::{World, root};
 
-pub(crate) fn command(verb: &str, part: &mut Part) -> Command {
-    let keys = part.number("keys").map(|byte| WebPushKeys {
-        p256dh: [byte as u8; 65],
-        auth: [byte as u8; 16],
-    });
-    let target = part.take("url").map(|url| Target { url, keys });
-    match verb {
-        "push-device" => Command::PutDevice(PutDevice {
-            device: word(part),
-            target,
-        }),
-        "push-gone" => Command::ForgetDevice(ForgetDevice {
-            user: UserId(word(part).parse().unwrap()),
-            target: target.unwrap(),
-        }),
-        "push-level" => {
-            let level = match word(part).as_str() {
-                "all" => NotifyLevel::All,
-                "mentions" => NotifyLevel::Mentions,
-                _ => NotifyLevel::Nothing,
-            };
-            let quiet_hours = part.take("zone").map(|time_zone| QuietHours {
-                from_minute: word(part).parse().unwrap(),
-                to_minute: word(part).parse().unwrap(),
-                time_zone,
-            });
-            let wishes = PushSettings { level, quiet_hours };
-            Command::PutNotifications(PutNotifications { wishes })
-        }
-        "push-keep-key" => Command::KeepPushKey(KeepPushKey {
-            key: PushKey(word(part).into_bytes()),
-        }),
-        "push-claim" => {
-            let [from, to, nonce] = [(); 3].map(|()| word(part).parse().unwrap());
-            let [from, to] = [from, to].map(|rev| PushCursor::after(Revision(rev)));
-            Command::ClaimDue(ClaimDue { from, to, nonce })
-        }
-        other => panic!("{other} is no verb"),
-    }
-}
-
-pub(crate) fn query(world: &World, caller: Caller, verb: &str) -> Option<Vec<String>> {
-    let one = |line: String| vec![line];
-    Some(match verb {
-        "push-devices" => show::answer(&world.query(caller, ListDevices), |devices| {
-            let devices: Vec<_> = devices.iter().map(|it| (&it.device, &it.target.url)).collect();
-            one(format!("{devices:?}"))
-        }),
-        "push-wishes" => show::answer(&world.query(caller, GetNotifications), |it| one(format!("{it:?}"))),
-        "push-key" => show::answer(&world.query(caller, GetPushKey), |key| {
-            one(format!("{key:?} {:?}", key.as_ref().map(|key| key.0.len())))
-        }),
-        _ => return None,
-    })
-}
-
-/// Returns the notifications that a leader would send now, and the command that claims them.
-pub(crate) fn due_notifications(world: &World) -> (Vec<String>, Option<Command>) {
-    let Some(DueRange { claimed, due, end }) = find(world) else {
-        return (vec!["no devices".to_owned()], None);
-    };
-    let notices = world.query(Caller::Root, GetNotices { due: &due }).answer.unwrap();
-    assert_eq!(notices.len(), due.len());
-    let line = |it: &Notification| {
-        let urls: Vec<&String> = it.targets.iter().map(|target| &target.url).collect();
-        format!("to {} {urls:?}: {:?} in {} {:?}", it.user, it.reason, it.room, it.text)
-    };
-    let lines = notices.iter().map(line).chain(["end".to_owned()]);
-    (lines.collect(), (claimed < end).then(|| claim(claimed, end)))
-}
-
-fn claim(from: PushCursor, to: PushCursor) -> Command {
+pub(crate) fn claim(from: PushCursor, to: PushCursor) -> Command {
     Command::ClaimDue(ClaimDue { from, to, nonce: 1 })
 }
 
-fn find(world: &World) -> Option<DueRange> {
+pub(crate) fn find(world: &World) -> Option<DueRange> {
     let (after, through) = (PushCursor::after(Revision(0)), Revision(u64::MAX));
     world.query(Caller::Root, FindDue { after, through }).answer.unwrap()
 }

@@ -15,7 +15,7 @@ use quorate_state_machine::{
     RoomChangeBody, RoomChanges, RoomKind, Seq, Summary, Thread, Topic, Unread, User,
 };
 
-use crate::{bus, consumers};
+use crate::scripts::{bus, consumers};
 
 /// Formats an outcome. The first line begins with the store's revision after the command.
 pub(crate) fn outcome(outcome: &Outcome, with_events: bool) -> Vec<String> {

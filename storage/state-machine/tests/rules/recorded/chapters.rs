@@ -1,7 +1,5 @@
 //! Generates the recorded log from the commands of all scripts, random histories, and fields at their limits.
 
-use std::path::Path;
-
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_state_machine::engine::command::{Idempotency, Patch};
@@ -18,9 +16,8 @@ use crate::world::{PASSWORD_HASH, create_user, root};
 const HISTORIES: usize = 60;
 
 pub(super) fn record() -> Vec<(String, Vec<Entry>)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
     let mut chapters = Vec::new();
-    for file in std::fs::read_dir(folder).unwrap() {
+    for file in std::fs::read_dir(scripts::folder()).unwrap() {
         let path = file.unwrap().path();
         let name = path.file_stem().unwrap().to_str().unwrap().to_owned();
         let commands = scripts::commands(&std::fs::read_to_string(path).unwrap());

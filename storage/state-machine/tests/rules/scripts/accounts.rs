@@ -1,0 +1,172 @@
+//! Script verbs for users, sessions, identities, private data and blocked users.
+
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::{
+    AllowPassword, BlockUser, Caller, CheckPasswordToken, Command, CreateSession, CreateUser, DeleteUser,
+    EndOneSession, EndSession, FindUsers, GetData, GetPasswordHash, GetUser, Identity, LinkIdentity, ListBlocked,
+    ListData, ListIdentities, ListSessions, ListUsers, NewUser, OpenSession, ProlongSession, PutData, Revision,
+    SetPassword, SignInAs, TokenHash, UnlinkIdentity, UpdateUser, UserRole, WhoAmI,
+};
+
+use super::{comma_list, debug, limit, patch, unhex, word};
+use crate::line::Part;
+use crate::show;
+use crate::world::World;
+
+pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
+    Some(match verb {
+        "create-user" => Command::CreateUser(CreateUser {
+            user: word(part),
+            display_name: part.take("display_name"),
+            email: part.take("email"),
+            password_hash: part.take("password_hash"),
+            attributes: part.take("attributes"),
+        }),
+        "update-user" => Command::UpdateUser(UpdateUser {
+            user: word(part),
+            display_name: patch(part, "display_name"),
+            email: patch(part, "email"),
+            password_hash: patch(part, "password_hash"),
+            attributes: patch(part, "attributes"),
+            name: Since(part.take("name")),
+            avatar: Since(patch(part, "avatar")),
+            role: Since(part.take("role").map(|role| match role.as_str() {
+                "user" => UserRole::User,
+                "service" => UserRole::Service,
+                "admin" => UserRole::Admin,
+                other => panic!("{other} is no role"),
+            })),
+        }),
+        "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
+        "sign-in" => Command::CreateSession(CreateSession {
+            user: word(part),
+            token: token_hash(&word(part)),
+            password_hash: part.take("password_hash").unwrap_or_else(|| "hash".to_owned()),
+            device: part.take("device"),
+            ttl_ms: part.number("ttl").unwrap_or(10_000),
+        }),
+        "open-session" => Command::OpenSession(OpenSession {
+            user: word(part),
+            token: token_hash(&word(part)),
+            device: part.take("device"),
+            ttl_ms: part.number("ttl").unwrap_or(10_000),
+        }),
+        "allow-password" => Command::AllowPassword(AllowPassword {
+            user: word(part),
+            token: token_hash(&word(part)),
+            ttl_ms: part.number("ttl").unwrap_or(10_000),
+        }),
+        "set-password" => Command::SetPassword(SetPassword {
+            user: word(part),
+            token: token_hash(&word(part)),
+            password_hash: word(part),
+        }),
+        "sign-in-as" => Command::SignInAs(SignInAs {
+            identity: identity(part),
+            token: token_hash(&word(part)),
+            new: part.take("new").map(|user| NewUser {
+                user,
+                display_name: part.take("display_name"),
+                avatar: part.take("avatar"),
+            }),
+            device: part.take("device"),
+            ttl_ms: part.number("ttl").unwrap_or(10_000),
+        }),
+        "prolong" => Command::ProlongSession(ProlongSession {
+            identity: identity(part),
+            token: token_hash(&word(part)),
+            ttl_ms: part.number("ttl").unwrap_or(10_000),
+        }),
+        "link" => Command::LinkIdentity(LinkIdentity {
+            user: word(part),
+            identity: identity(part),
+            proven: part.take("proven").is_some(),
+        }),
+        "unlink" => Command::UnlinkIdentity(UnlinkIdentity {
+            user: word(part),
+            identity: identity(part),
+        }),
+        "sign-out" => Command::EndSession(EndSession),
+        "end-session" => Command::EndOneSession(EndOneSession {
+            session: Revision(word(part).parse().unwrap()),
+            user: part.take("user"),
+        }),
+        "put-data" => Command::PutData(PutData {
+            key: word(part),
+            value: part.take("value"),
+        }),
+        "block" | "unblock" => Command::BlockUser(BlockUser {
+            user: word(part),
+            blocked: verb == "block",
+        }),
+        _ => return None,
+    })
+}
+
+pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
+    Some(match verb {
+        "users" => {
+            let (limit, after) = (limit(part), part.take("after"));
+            let answered = world.query(caller, ListUsers { after, limit });
+            show::answer(&answered, |users| show::list(users, show::user))
+        }
+        "find-users" => {
+            let (names, ids) = (comma_list(part, "name"), Vec::new());
+            let answered = world.query(caller, FindUsers { names, ids });
+            show::answer(&answered, |users| users.iter().map(show::user).collect())
+        }
+        "get-user" => {
+            let answered = world.query(caller, GetUser { user: word(part) });
+            show::answer(&answered, |user| vec![show::user(user)])
+        }
+        "who-am-i" => show::answer(&world.query(caller, WhoAmI), |me| vec![me.user.clone()]),
+        "sessions" => {
+            let answered = world.query(
+                caller,
+                ListSessions {
+                    user: part.take("user"),
+                },
+            );
+            show::answer(&answered, |sessions| {
+                sessions.iter().map(|one| format!("{one:?}")).collect()
+            })
+        }
+        "may-set-password" => {
+            let asked = CheckPasswordToken {
+                user: word(part),
+                token: token_hash(&word(part)),
+            };
+            show::answer(&world.query(caller, asked), |may| vec![may.to_string()])
+        }
+        "credentials" => {
+            let answered = world.query(caller, GetPasswordHash { user: word(part) });
+            show::answer(&answered, |hash| vec![format!("{hash:?}")])
+        }
+        "identities" => show::answer(&world.query(caller, ListIdentities { user: word(part) }), debug),
+        "data-keys" => show::answer(&world.query(caller, ListData), |keys| {
+            keys.iter().map(|key| format!("{key:?}")).collect()
+        }),
+        "data" => show::answer(&world.query(caller, GetData { key: word(part) }), |data| {
+            vec![format!("{data:?}")]
+        }),
+        "blocked" => show::answer(&world.query(caller, ListBlocked), debug),
+        _ => return None,
+    })
+}
+
+fn identity(part: &mut Part) -> Identity {
+    Identity {
+        issuer: word(part),
+        subject: word(part),
+    }
+}
+
+/// Parses a token hash, given either as its last byte in decimal or as 64 hex digits.
+pub(super) fn token_hash(text: &str) -> TokenHash {
+    if text.len() == 64 {
+        return TokenHash(unhex(text).try_into().unwrap());
+    }
+    let mut hash = [0; 32];
+    hash[31] = text.parse().unwrap();
+    TokenHash(hash)
+}

@@ -1,0 +1,305 @@
+//! Script verbs for rooms, members, messages, receipts and files.
+
+use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::{
+    Caller, Command, CreateRoom, DeleteRoom, EditMessage, FindRooms, GetMessage, GetRoom, GetStatus, GetThread,
+    GetUnread, Invite, Join, ListInvitations, ListInvited, ListMembers, ListPins, ListReactions, ListReceipts,
+    ListRevisions, ListRooms, ListThreads, Mentions, MuteRoom, NewMessage, OpenDirect, Page, PinMessage, PutMember,
+    PutReceipts, React, ReadThread, Receipt, RedactMessage, RemoveMember, RetentionPatch, Revision, Role, RoomKind,
+    SendMessages, Seq, UpdateRoom, UserId,
+};
+
+use super::{comma_list, debug, limit, patch, word};
+use crate::files;
+use crate::line::Part;
+use crate::show;
+use crate::world::World;
+
+pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
+    Some(match verb {
+        "create-room" => Command::CreateRoom(CreateRoom {
+            room: word(part),
+            kind: match word(part).as_str() {
+                "public" => RoomKind::Public,
+                "group" => RoomKind::Group,
+                "direct" => RoomKind::Direct,
+                other => panic!("{other} is no kind of room"),
+            },
+            title: part.take("title"),
+            members: comma_list(part, "members"),
+            attributes: part.take("attributes"),
+        }),
+        "update-room" => Command::UpdateRoom(UpdateRoom {
+            room: word(part),
+            title: patch(part, "title"),
+            attributes: patch(part, "attributes"),
+            join: Since(match part.take("join").as_deref() {
+                None => Patch::Keep,
+                Some("open") => Patch::Set(Join::Open),
+                Some("invite") => Patch::Set(Join::Invite),
+                Some(_) => Patch::Remove,
+            }),
+            retention: Since(
+                match (part.number("keep"), part.number("keep_ms"), part.take("keep_all")) {
+                    (None, None, None) => Patch::Keep,
+                    (_, _, Some(_)) => Patch::Remove,
+                    (messages, age_ms, None) => Patch::Set(RetentionPatch {
+                        age_ms: age_ms.map_or(Patch::Keep, Patch::Set),
+                        messages: messages.map_or(Patch::Keep, Patch::Set),
+                    }),
+                },
+            ),
+        }),
+        "delete-room" => Command::DeleteRoom(DeleteRoom { room: word(part) }),
+        "direct" => Command::OpenDirect(OpenDirect { user: word(part) }),
+        "put-member" => Command::PutMember(PutMember {
+            room: word(part),
+            user: word(part),
+            role: part.take("role").map(|role| match role.as_str() {
+                "member" => Role::Member,
+                "moderator" => Role::Moderator,
+                "owner" => Role::Owner,
+                other => panic!("{other} is no role"),
+            }),
+        }),
+        "remove-member" => Command::RemoveMember(RemoveMember {
+            room: word(part),
+            user: word(part),
+        }),
+        "invite" | "uninvite" => Command::Invite(Invite {
+            room: word(part),
+            user: word(part),
+            invited: verb == "invite",
+        }),
+        "mute" | "unmute" => Command::MuteRoom(MuteRoom {
+            room: word(part),
+            muted: verb == "mute",
+        }),
+        "send" => Command::SendMessages(SendMessages {
+            room: word(part),
+            messages: vec![message(part)],
+            batch: false,
+        }),
+        "edit" => Command::EditMessage(EditMessage {
+            room: word(part),
+            seq: Seq(word(part).parse().unwrap()),
+            text: word(part),
+            mentions: Since(mentions(part)),
+        }),
+        "redact" => Command::RedactMessage(RedactMessage {
+            room: word(part),
+            seq: Seq(word(part).parse().unwrap()),
+        }),
+        "react" | "unreact" => Command::React(React {
+            room: word(part),
+            seq: Seq(word(part).parse().unwrap()),
+            key: word(part),
+            there: verb == "react",
+        }),
+        "pin" | "unpin" => Command::PinMessage(PinMessage {
+            room: word(part),
+            seq: Seq(word(part).parse().unwrap()),
+            pinned: verb == "pin",
+        }),
+        "receipts" => Command::PutReceipts(PutReceipts {
+            where_possible: part.take("where_possible").is_some(),
+            rooms: word(part)
+                .split(',')
+                .map(|room| Receipt {
+                    room: room.to_owned(),
+                    delivered: part.number("delivered").map(Seq),
+                    read: part.number("read").map(Seq),
+                })
+                .collect(),
+        }),
+        "read-thread" => Command::ReadThread(ReadThread {
+            room: word(part),
+            thread: Seq(word(part).parse().unwrap()),
+            seq: Seq(word(part).parse().unwrap()),
+        }),
+        "upload" => {
+            let (id, content) = (word(part).parse().unwrap(), word(part));
+            files::upload(id, &content, part.number("quota").unwrap_or(u64::MAX))
+        }
+        "sweep-files" => quorate_state_machine::SweepFiles.into(),
+        _ => return None,
+    })
+}
+
+pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
+    Some(match verb {
+        "rooms" => {
+            let (limit, after) = (limit(part), part.take("after"));
+            let all = part.take("all").is_some();
+            let answered = world.query(caller, ListRooms { all, after, limit });
+            show::answer(&answered, |rooms| show::list(rooms, show::room))
+        }
+        "find-rooms" => {
+            let (limit, after) = (limit(part), part.take("after"));
+            let wanted = part.take("q").unwrap_or_default();
+            show::answer(&world.query(caller, FindRooms { wanted, after, limit }), |rooms| {
+                show::list(rooms, show::room)
+            })
+        }
+        "get-room" => {
+            let answered = world.query(caller, GetRoom { room: word(part) });
+            show::answer(&answered, |room| vec![show::room(room)])
+        }
+        "members" => {
+            let members = ListMembers {
+                limit: limit(part),
+                room: word(part),
+                after: part.take("after"),
+            };
+            show::answer(&world.query(caller, members), |members| {
+                show::list(members, show::member)
+            })
+        }
+        "invited" => show::answer(&world.query(caller, ListInvited { room: word(part) }), debug),
+        "invitations" => show::answer(&world.query(caller, ListInvitations), debug),
+        "get-message" => {
+            let message = GetMessage {
+                room: word(part),
+                seq: Seq(word(part).parse().unwrap()),
+            };
+            show::answer(&world.query(caller, message), |message| vec![show::message(message)])
+        }
+        "history" => {
+            let limit = limit(part);
+            let room = word(part);
+            let from = if let Some(seq) = part.number("after") {
+                Page::After(Seq(seq))
+            } else if let Some(seq) = part.number("before") {
+                Page::Before(Seq(seq))
+            } else if let Some(seq) = part.number("around") {
+                Page::Around(Seq(seq))
+            } else if let Some(time_ms) = part.number("time") {
+                Page::At(time_ms)
+            } else {
+                Page::Newest
+            };
+            show::answer(&world.page(caller, &room, from, limit), show::page)
+        }
+        "revisions" => {
+            let revisions = ListRevisions {
+                limit: limit(part),
+                room: word(part),
+                seq: Seq(word(part).parse().unwrap()),
+                after: part.number("after").map(Revision),
+            };
+            show::answer(&world.query(caller, revisions), |revisions| {
+                show::list(revisions, show::revision)
+            })
+        }
+        "reactions" => {
+            let reactions = ListReactions {
+                limit: limit(part),
+                room: word(part),
+                seq: Seq(word(part).parse().unwrap()),
+                after: part.number("after").map(UserId),
+            };
+            show::answer(&world.query(caller, reactions), show::reactions)
+        }
+        "pins" => {
+            let answered = world.query(caller, ListPins { room: word(part) });
+            show::answer(&answered, |pins| pins.iter().map(show::pinned).collect())
+        }
+        "read-by" => {
+            let (limit, after) = (limit(part), part.take("after"));
+            let asked = ListReceipts {
+                room: word(part),
+                after,
+                limit,
+            };
+            show::answer(&world.query(caller, asked), |list| {
+                show::list(list, |one| {
+                    format!("{} delivered={} read={}", one.user, one.delivered, one.read)
+                })
+            })
+        }
+        "status" => {
+            let (room, seq) = (word(part), Seq(word(part).parse().unwrap()));
+            show::answer(&world.query(caller, GetStatus { room, seq }), |status| {
+                vec![format!("{status:?}")]
+            })
+        }
+        "unread" => show::answer(&world.query(caller, GetUnread), |all| vec![format!("{all:?}")]),
+        "threads" => {
+            let (limit, after) = (limit(part), part.number("after").map(Seq));
+            let asked = ListThreads {
+                room: word(part),
+                after,
+                limit,
+            };
+            show::answer(&world.query(caller, asked), |list| show::list(list, show::thread))
+        }
+        "thread" => {
+            let (limit, after) = (limit(part), part.number("after").map(Seq));
+            let asked = GetThread {
+                room: word(part),
+                thread: Seq(word(part).parse().unwrap()),
+                after,
+                limit,
+            };
+            show::answer(&world.query(caller, asked), |page| {
+                let mut lines = vec![show::thread(&page.thread)];
+                lines.extend(show::list(&page.answers, show::message));
+                lines
+            })
+        }
+        "file" => {
+            let answered = world.query(caller, files::get(word(part).parse().unwrap()));
+            let how = if answered.as_admin { " as an admin" } else { "" };
+            show::answer(&answered, |found| vec![format!("{}{how}", show::file(&found.file))])
+        }
+        "contents" => vec![format!("kept: {:?}", files::stored_contents(world))],
+        _ => return None,
+    })
+}
+
+/// Parses `batch ROOM TEXT | TEXT | …`. `times=` repeats the messages.
+pub(super) fn batch(part: &mut Part, more: &mut [Part]) -> Command {
+    let room = word(part);
+    let times = part.number("times").unwrap_or(1) as usize;
+    let mut messages = Vec::new();
+    if !part.words.is_empty() {
+        messages.push(message(part));
+    }
+    messages.extend(more.iter_mut().map(message));
+    let count = messages.len() * times;
+    Command::SendMessages(SendMessages {
+        room,
+        messages: messages.into_iter().cycle().take(count).collect(),
+        batch: true,
+    })
+}
+
+fn message(part: &mut Part) -> NewMessage {
+    NewMessage {
+        text: word(part),
+        client_id: part.take("client_id"),
+        kind: part.take("kind"),
+        reply_to: part.number("reply_to").map(Seq),
+        attributes: part.take("attributes"),
+        sender: part.take("sender"),
+        sent_at_ms: part.number("sent_at"),
+        thread: Since(part.number("thread").map(Seq)),
+        mentions: Since(mentions(part).unwrap_or_default()),
+        files: Since(
+            comma_list(part, "files")
+                .iter()
+                .map(|id| files::id(id.parse().unwrap()))
+                .collect(),
+        ),
+    }
+}
+
+/// Parses `mentions=ada,bob` as users, `mentions=/` as the whole room, and `mentions=` as nobody.
+fn mentions(part: &mut Part) -> Option<Mentions> {
+    part.take("mentions").map(|names| match &*names {
+        "" => Mentions::Nobody,
+        "/" => Mentions::Room,
+        names => Mentions::Users(names.split(',').map(str::to_owned).collect()),
+    })
+}

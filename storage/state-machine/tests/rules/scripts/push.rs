@@ -1,0 +1,87 @@
+//! Script verbs for push notifications.
+
+use quorate_state_machine::chat::push::{
+    ClaimDue, DueRange, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices, Notification,
+    NotifyLevel, PushCursor, PushKey, PushSettings, PutDevice, PutNotifications, QuietHours, Target, WebPushKeys,
+};
+use quorate_state_machine::{Caller, Command, Revision, UserId};
+
+use super::word;
+use crate::line::Part;
+use crate::push::{claim, find};
+use crate::show;
+use crate::world::World;
+
+pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
+    Some(match verb {
+        "push-device" => Command::PutDevice(PutDevice {
+            device: word(part),
+            target: target(part),
+        }),
+        "push-gone" => Command::ForgetDevice(ForgetDevice {
+            user: UserId(word(part).parse().unwrap()),
+            target: target(part).unwrap(),
+        }),
+        "push-level" => {
+            let level = match word(part).as_str() {
+                "all" => NotifyLevel::All,
+                "mentions" => NotifyLevel::Mentions,
+                _ => NotifyLevel::Nothing,
+            };
+            let quiet_hours = part.take("zone").map(|time_zone| QuietHours {
+                from_minute: word(part).parse().unwrap(),
+                to_minute: word(part).parse().unwrap(),
+                time_zone,
+            });
+            let wishes = PushSettings { level, quiet_hours };
+            Command::PutNotifications(PutNotifications { wishes })
+        }
+        "push-keep-key" => Command::KeepPushKey(KeepPushKey {
+            key: PushKey(word(part).into_bytes()),
+        }),
+        "push-claim" => {
+            let [from, to, nonce] = [(); 3].map(|()| word(part).parse().unwrap());
+            let [from, to] = [from, to].map(|rev| PushCursor::after(Revision(rev)));
+            Command::ClaimDue(ClaimDue { from, to, nonce })
+        }
+        _ => return None,
+    })
+}
+
+pub(super) fn query(world: &World, caller: Caller, verb: &str, _: &mut Part) -> Option<Vec<String>> {
+    let one = |line: String| vec![line];
+    Some(match verb {
+        "push-devices" => show::answer(&world.query(caller, ListDevices), |devices| {
+            let devices: Vec<_> = devices.iter().map(|it| (&it.device, &it.target.url)).collect();
+            one(format!("{devices:?}"))
+        }),
+        "push-wishes" => show::answer(&world.query(caller, GetNotifications), |it| one(format!("{it:?}"))),
+        "push-key" => show::answer(&world.query(caller, GetPushKey), |key| {
+            one(format!("{key:?} {:?}", key.as_ref().map(|key| key.0.len())))
+        }),
+        _ => return None,
+    })
+}
+
+/// Returns the notifications that a leader would send now, and the command that claims them.
+pub(super) fn due_notifications(world: &World) -> (Vec<String>, Option<Command>) {
+    let Some(DueRange { claimed, due, end }) = find(world) else {
+        return (vec!["no devices".to_owned()], None);
+    };
+    let notices = world.query(Caller::Root, GetNotices { due: &due }).answer.unwrap();
+    assert_eq!(notices.len(), due.len());
+    let line = |it: &Notification| {
+        let urls: Vec<&String> = it.targets.iter().map(|target| &target.url).collect();
+        format!("to {} {urls:?}: {:?} in {} {:?}", it.user, it.reason, it.room, it.text)
+    };
+    let lines = notices.iter().map(line).chain(["end".to_owned()]);
+    (lines.collect(), (claimed < end).then(|| claim(claimed, end)))
+}
+
+fn target(part: &mut Part) -> Option<Target> {
+    let keys = part.number("keys").map(|byte| WebPushKeys {
+        p256dh: [byte as u8; 65],
+        auth: [byte as u8; 16],
+    });
+    part.take("url").map(|url| Target { url, keys })
+}
