@@ -17,7 +17,7 @@ const SILENT: Duration = Duration::from_millis(1500);
 
 #[test]
 fn isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space() {
-    let name = "faults::fault_effects::nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room";
+    let name = "faults::fault_effects::isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space";
     let Some(isolation) = isolation::inside_test(name) else {
         return;
     };
