@@ -248,6 +248,9 @@ macro_rules! commands {
         )*
 
         impl Command {
+            /// The names of all commands, in the order of their tags.
+            pub const NAMES: &[&str] = &[$(stringify!($command)),*];
+
             pub fn traits(&self) -> CommandProperties {
                 match self {
                     $(Command::$command(_) => <$command as Rules>::PROPERTIES,)*

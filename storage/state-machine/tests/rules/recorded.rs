@@ -11,7 +11,7 @@ mod bulk;
 mod chapters;
 mod lines;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
@@ -76,25 +76,19 @@ fn the_recorded_log_makes_the_same_state() {
 #[test]
 fn the_recorded_log_reaches_every_command() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded");
-    let mut done: BTreeMap<String, usize> = BTreeMap::new();
+    let mut missing: BTreeSet<&str> = Command::NAMES.iter().copied().collect();
     for (_, entries) in read(&folder) {
         run(&entries, VERSION_MAX, &mut |command, accepted| {
-            let name = format!("{command:?}");
-            let name = name.split([' ', '{', '(']).next().unwrap_or_default().to_owned();
-            *done.entry(name).or_default() += usize::from(accepted);
+            if accepted {
+                missing.remove(format!("{command:?}").split('(').next().unwrap());
+            }
         });
     }
-    let missing: Vec<&String> = done
-        .iter()
-        .filter(|(_, count)| **count == 0)
-        .map(|(name, _)| name)
-        .collect();
-    assert!(missing.is_empty(), "never succeeded: {missing:?}");
-    assert_eq!(done.len(), COMMANDS, "commands in the log: {:?}", done.keys());
+    assert!(
+        missing.is_empty(),
+        "these commands never succeed in the recorded log: {missing:?}. Write a script for them, and run the tests with UPDATE_RECORDED=1."
+    );
 }
-
-/// The number of command kinds. When you add a command, write a script for it, so that it gets into the recorded log.
-const COMMANDS: usize = 72;
 
 /// Hashes which characters are allowed in names and other fields, and the limits that take millions of rows to reach.
 fn tables() -> u128 {
