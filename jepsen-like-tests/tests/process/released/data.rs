@@ -170,8 +170,7 @@ impl Recorded {
         assert!(!files.is_empty(), "want.json has no files");
         for (file, digest) in files {
             let answer = cluster.expect(id, Call::get(format!("/v1/files/{file}")), 200).await;
-            let found = Sha256::digest(answer.unwrap().body);
-            let found: String = found.iter().map(|byte| format!("{byte:02x}")).collect();
+            let found = hex::encode(Sha256::digest(answer.unwrap().body));
             assert_eq!(found, *digest, "file {file} on node {id}");
         }
     }

@@ -194,11 +194,13 @@ mod tests {
     /// The stored encoding must never change.
     #[test]
     fn golden() {
-        let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         let (space, user) = (SpaceId::MAIN, UserId(9));
-        assert_eq!(hex(at::DataKeys { user }.encode(space)), "00000001140000000000000009");
         assert_eq!(
-            hex(at::Data { user, key: "a" }.encode(space)),
+            hex::encode(at::DataKeys { user }.encode(space)),
+            "00000001140000000000000009"
+        );
+        assert_eq!(
+            hex::encode(at::Data { user, key: "a" }.encode(space)),
             "0000000115000000000000000961"
         );
         let keys = DataKeysRow {
@@ -208,8 +210,8 @@ mod tests {
                 rev: Revision(300),
             }],
         };
-        assert_eq!(hex(keys.to_bytes()), "2d0101016101fb2c01");
+        assert_eq!(hex::encode(keys.to_bytes()), "2d0101016101fb2c01");
         let data = DataRow { value: "1".to_owned() };
-        assert_eq!(hex(data.to_bytes()), "2e010131");
+        assert_eq!(hex::encode(data.to_bytes()), "2e010131");
     }
 }

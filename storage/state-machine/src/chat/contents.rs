@@ -99,7 +99,7 @@ pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> 
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(self.0))
     }
 }
 
@@ -117,17 +117,22 @@ impl FromStr for Digest {
 
 /// Parses hex digits. Accepts only lower case, so that each value has one spelling.
 pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let digit = |letter: u8| match letter {
-        b'0'..=b'9' => Some(letter - b'0'),
-        b'a'..=b'f' => Some(letter - b'a' + 10),
-        _ => None,
-    };
-    if text.len() != 2 * N {
-        return None;
-    }
     let mut bytes = [0; N];
-    for (byte, pair) in bytes.iter_mut().zip(text.as_bytes().chunks(2)) {
-        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+    hex::decode_to_slice(text, &mut bytes).ok()?;
+    (!text.bytes().any(|digit| digit.is_ascii_uppercase())).then_some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_digest_has_one_spelling() {
+        let text = "0a".repeat(32);
+        assert_eq!(text.parse(), Ok(Digest([10; 32])));
+        assert_eq!(Digest([10; 32]).to_string(), text);
+        for other in [text.to_uppercase(), "0a".repeat(31), "0a".repeat(33), "0g".repeat(32)] {
+            assert_eq!(other.parse::<Digest>(), Err(InvalidDigest), "{other}");
+        }
     }
-    Some(bytes)
 }

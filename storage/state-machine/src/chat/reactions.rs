@@ -252,15 +252,14 @@ mod tests {
     /// The stored encoding must never change.
     #[test]
     fn golden() {
-        let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         let counts = ReactionsRow {
             keys: vec![("tea".to_owned(), 300)],
         };
-        assert_eq!(hex(counts.to_bytes()), "2a010103746561fb2c01");
+        assert_eq!(hex::encode(counts.to_bytes()), "2a010103746561fb2c01");
         let mine = UserReactionsRow {
             user: "ada".to_owned(),
             keys: vec!["tea".to_owned()],
         };
-        assert_eq!(hex(mine.to_bytes()), "2b01036164610103746561");
+        assert_eq!(hex::encode(mine.to_bytes()), "2b01036164610103746561");
     }
 }

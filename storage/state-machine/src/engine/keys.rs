@@ -854,12 +854,7 @@ mod tests {
     /// The encoding must never change, so that later versions still find stored keys.
     #[test]
     fn golden() {
-        let hex = |key: Key<'_>| {
-            key.encode(SpaceId::MAIN)
-                .iter()
-                .map(|b| format!("{b:02x}"))
-                .collect::<String>()
-        };
+        let hex = |key: Key<'_>| hex::encode(key.encode(SpaceId::MAIN));
         let (room, user) = (RoomId(2), UserId(3));
         assert_eq!(hex(Key::System(at::System {})), "0000000101");
         assert_eq!(hex(Key::Timers(at::Timers {})), "0000000103");
@@ -950,10 +945,7 @@ mod tests {
 
     #[test]
     fn golden_of_sessions() {
-        let hex = |key: Key<'_>| {
-            let bytes = key.encode(SpaceId::MAIN);
-            bytes.iter().map(|b| format!("{b:02x}")).collect::<String>()
-        };
+        let hex = |key: Key<'_>| hex::encode(key.encode(SpaceId::MAIN));
         let user = UserId(3);
         let token = TokenHash([0xab; 32]);
         assert_eq!(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use quorate_state_machine::engine::codec::Kind;
 use quorate_state_machine::{Envelope, MemoryView, Outcome, PackedEntry};
 
-use crate::scripts::{assert_same, diff_against_file, run, unhex};
+use crate::scripts::{assert_same, diff_against_file, run};
 use crate::show;
 use crate::world::World;
 
@@ -23,7 +23,7 @@ fn text(name: &str) -> String {
 fn stored() -> World {
     let pair = |line: &str| {
         let (key, value) = line.split_once(' ').unwrap();
-        (unhex(key), unhex(value))
+        (hex::decode(key).unwrap(), hex::decode(value).unwrap())
     };
     let rows: MemoryView = text("rows.txt").lines().map(pair).collect();
     World::from_memory(rows.restore())
@@ -33,7 +33,7 @@ fn stored() -> World {
 fn entries() -> Vec<(String, Vec<u8>)> {
     let entry = |line: &str| {
         let (id, payload) = line.split_once(' ').unwrap();
-        (id.to_owned(), unhex(payload))
+        (id.to_owned(), hex::decode(payload).unwrap())
     };
     let holds_commands = |(_, payload): &(String, Vec<u8>)| payload.first() == Some(&(Kind::PACKED_ENTRY.tag));
     text("log.txt").lines().map(entry).filter(holds_commands).collect()
@@ -100,7 +100,7 @@ fn old_idempotency_keys_are_replayed() {
 fn outcomes_decode_as_recorded() {
     let mut told = String::new();
     for line in text("outcomes.txt").lines().filter(|line| !line.starts_with(' ')) {
-        let outcome = Outcome::decode(&unhex(line)).unwrap();
+        let outcome = Outcome::decode(&hex::decode(line).unwrap()).unwrap();
         writeln!(told, "{line}\n  {}", show::outcome(&outcome, false).join("; ")).unwrap();
     }
     assert_same(&diff_against_file(&file("outcomes.txt"), &told));

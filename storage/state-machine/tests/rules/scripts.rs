@@ -230,8 +230,3 @@ fn debug<T: std::fmt::Debug>(items: &Vec<T>) -> Vec<String> {
         .chain(["end".to_owned()])
         .collect()
 }
-
-pub(crate) fn unhex(text: &str) -> Vec<u8> {
-    let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
-    (0..text.len()).step_by(2).map(byte).collect()
-}

@@ -52,7 +52,7 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     let before_checksum = ",\n  \"checksum\": \"";
     let (body, _) = manifest.rsplit_once(before_checksum).unwrap();
     let body = body.replace(&taken_at, "\"2077-07-07T07:07:07.000Z\"");
-    let checksum: String = Sha256::digest(&body).iter().map(|byte| format!("{byte:02x}")).collect();
+    let checksum = hex::encode(Sha256::digest(&body));
     let manifest = format!("{body}{before_checksum}{checksum}\"\n}}\n");
     std::fs::write(future.join("manifest.json"), manifest).unwrap();
 

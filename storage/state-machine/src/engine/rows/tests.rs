@@ -18,14 +18,10 @@ use crate::{
     SendMessages, Tick, TrimJournal, UpdateRoom, UpdateUser,
 };
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 #[track_caller]
 fn golden<R: Row + PartialEq + std::fmt::Debug>(row: R, bytes: &str) {
     let encoded = row.to_bytes();
-    assert_eq!(hex(&encoded), bytes);
+    assert_eq!(hex::encode(&encoded), bytes);
     assert_eq!(R::from_bytes(&encoded).unwrap(), row);
     // Decoding rejects missing bytes, extra bytes, another kind, and the form of a later build.
     assert!(R::from_bytes(&encoded[..encoded.len() - 1]).is_err());
@@ -473,7 +469,7 @@ fn refusals() {
     ];
     let found: Vec<String> = refusals
         .iter()
-        .map(|refusal| hex(&codec::encode(DedupRow::KIND, 4, refusal)[2..]))
+        .map(|refusal| hex::encode(&codec::encode(DedupRow::KIND, 4, refusal)[2..]))
         .collect();
     assert_eq!(
         found.join(" "),
@@ -814,7 +810,7 @@ fn envelopes() {
             "0101010001720000000015016e01010102fcffffffff",
         ),
     ] {
-        assert_eq!(hex(&envelope.encode()), bytes, "{envelope:?}");
+        assert_eq!(hex::encode(envelope.encode()), bytes, "{envelope:?}");
         assert_eq!(Envelope::decode(&envelope.encode()).unwrap(), envelope);
     }
 }
@@ -829,7 +825,7 @@ fn entries() {
         commands: vec![&[1, 2], &[]],
     };
     let bytes = entry.encode();
-    assert_eq!(hex(&bytes), "020101fb2c010202010200");
+    assert_eq!(hex::encode(&bytes), "020101fb2c010202010200");
     assert_eq!(PackedEntry::decode(&bytes).unwrap(), entry);
 }
 
@@ -935,7 +931,7 @@ fn outcomes() {
             touched: Vec::new(),
             topics: Vec::new(),
         };
-        assert_eq!(hex(&outcome.encode(VERSION_FIRST)), bytes, "{outcome:?}");
+        assert_eq!(hex::encode(outcome.encode(VERSION_FIRST)), bytes, "{outcome:?}");
         assert_eq!(Outcome::decode(&outcome.encode(VERSION_MAX)).unwrap(), outcome);
     }
 }
@@ -998,7 +994,7 @@ fn commands_of_sessions() {
             "01010102abababababababababababababababababababababababababababababababab0172000000000d",
         ),
     ] {
-        assert_eq!(hex(&envelope.encode()), bytes, "{envelope:?}");
+        assert_eq!(hex::encode(envelope.encode()), bytes, "{envelope:?}");
         assert_eq!(Envelope::decode(&envelope.encode()).unwrap(), envelope);
     }
     let outcome = Outcome {
@@ -1013,6 +1009,6 @@ fn commands_of_sessions() {
         touched: Vec::new(),
         topics: Vec::new(),
     };
-    assert_eq!(hex(&outcome.encode(VERSION_MAX)), "03010008016e03000109");
+    assert_eq!(hex::encode(outcome.encode(VERSION_MAX)), "03010008016e03000109");
     assert_eq!(Outcome::decode(&outcome.encode(VERSION_MAX)).unwrap(), outcome);
 }

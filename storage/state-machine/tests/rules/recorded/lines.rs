@@ -18,7 +18,7 @@ pub(super) fn write(entries: &[Entry]) -> String {
             out.push(' ');
             for run in command.encode().chunk_by(|a, b| a == b) {
                 if run.len() < RUN_BYTES_MIN {
-                    run.iter().for_each(|byte| write!(out, "{byte:02x}").unwrap());
+                    out.push_str(&hex::encode(run));
                 } else {
                     write!(out, "({:02x}*{})", run[0], run.len()).unwrap();
                 }
@@ -46,20 +46,10 @@ fn entry(line: &str) -> Entry {
     )
 }
 
-fn bytes(mut hex: &str) -> Vec<u8> {
-    let byte = |digits: &str| u8::from_str_radix(digits, 16).unwrap();
-    let mut bytes = Vec::new();
-    while !hex.is_empty() {
-        if let Some(run) = hex.strip_prefix('(') {
-            let (run, rest) = run.split_once(')').unwrap();
-            let (digits, times) = run.split_once('*').unwrap();
-            bytes.extend(std::iter::repeat_n(byte(digits), times.parse().unwrap()));
-            hex = rest;
-        } else {
-            let (digits, rest) = hex.split_at(2);
-            bytes.push(byte(digits));
-            hex = rest;
-        }
-    }
-    bytes
+fn bytes(word: &str) -> Vec<u8> {
+    let decode = |piece: &str| {
+        let (digits, times) = piece.split_once('*').unwrap_or((piece, "1"));
+        hex::decode(digits).unwrap().repeat(times.parse().unwrap())
+    };
+    word.split(['(', ')']).flat_map(decode).collect()
 }

@@ -8,7 +8,7 @@ use quorate_state_machine::{
     SetPassword, SignInAs, TokenHash, UnlinkIdentity, UpdateUser, UserRole, WhoAmI,
 };
 
-use super::{comma_list, debug, limit, patch, unhex, word};
+use super::{comma_list, debug, limit, patch, word};
 use crate::line::Part;
 use crate::show;
 use crate::world::World;
@@ -164,7 +164,7 @@ fn identity(part: &mut Part) -> Identity {
 /// Parses a token hash, given either as its last byte in decimal or as 64 hex digits.
 pub(super) fn token_hash(text: &str) -> TokenHash {
     if text.len() == 64 {
-        return TokenHash(unhex(text).try_into().unwrap());
+        return TokenHash(hex::decode(text).unwrap().try_into().unwrap());
     }
     let mut hash = [0; 32];
     hash[31] = text.parse().unwrap();
