@@ -13,6 +13,7 @@ FOLDER_FILES_MAX = 25
 CYCLE_FILES_MAX = 8
 SERVER_SOURCES = ("api/src/", "api/service/src/", "raft-node/src/")
 SOURCE = re.compile(r".*\.(?:rs|ts|js|mjs|py|sh)|cluster-scripts/[\w-]+")
+CODE_FOLDER = re.compile(r"/(?:src|tests?)/")
 # Released programs, aliases for them, generated files, and this list of words.
 EXEMPT = re.compile(r"jepsen-like-tests/released/|.*/test/released/|.*/released\.rs|.*/dist/|cluster-scripts/(?:tidy-|check-tidy)")
 COMMENT = re.compile(r"(?:^|\s)(?://|#\s|/?\*+\s)(.*)")
@@ -71,7 +72,7 @@ def word_problems(file: str, text: str) -> Iterator[str]:
 
 
 def folder_problems(files: Mapping[str, str]) -> Iterator[str]:
-    for folder, count in Counter(posixpath.dirname(file) for file in files if "/src/" in file).items():
+    for folder, count in Counter(posixpath.dirname(file) for file in files if CODE_FOLDER.search(file)).items():
         if count > FOLDER_FILES_MAX:
             yield f"{folder} has {count} files, and at most {FOLDER_FILES_MAX} are allowed: sort them into folders"
 
