@@ -1,5 +1,5 @@
-//! Runs the lines of a script. It handles what all verbs share: the caller, the clocks, conditions and idempotency keys.
-//! It also handles the verbs that depend on earlier lines.
+//! Runs the lines of a script. It handles what all verbs share: the caller, the clocks, conditions and idempotency
+//! keys. It also handles the verbs that depend on earlier lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 
