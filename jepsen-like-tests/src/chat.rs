@@ -240,7 +240,10 @@ impl Chat {
         }
         let mut sum = RoomVerdict::default();
         for (room, verdict) in check(&self.history.events())? {
-            ensure!(verdict.violations.is_empty(), "room {room}: {verdict}");
+            ensure!(
+                verdict.violations.is_empty(),
+                "the consistency check failed for room {room}: {verdict}"
+            );
             sum.add(&verdict);
         }
         self.cluster.verify().await?;
@@ -289,7 +292,7 @@ pub async fn whole_room(cluster: &Cluster, node: u64, room: &str, position: &str
             .context("a page without more_after")?;
         ensure!(
             !more || !page.is_empty(),
-            "an empty page that says there is more: {answer}"
+            "the node returned an empty page that says there is more to read: {answer}"
         );
         entries.extend(page);
         if !more {

@@ -173,7 +173,11 @@ fn real_lines(folder: &Path) -> Result<Vec<Vec<u8>>> {
         let text = text.strip_suffix(b"\n").unwrap_or(&text);
         lines.extend(text.split(|byte| *byte == b'\n').map(<[u8]>::to_vec));
     }
-    ensure!(!lines.is_empty(), "no lines in *.raw.txt of {}", folder.display());
+    ensure!(
+        !lines.is_empty(),
+        "found no lines in the *.raw.txt files in {}",
+        folder.display()
+    );
     Ok(lines)
 }
 

@@ -47,7 +47,11 @@ impl<'a> Deadline<'a> {
     /// failed.
     pub async fn wait_or_fail(&self, reason: impl Display) -> Result<()> {
         if Instant::now() >= self.end {
-            bail!("{}: not within {:?}; last result: {reason}", self.what, self.within);
+            bail!(
+                "timed out waiting for \"{}\": not within {:?}; last result: {reason}",
+                self.what,
+                self.within
+            );
         }
         tokio::time::sleep(POLL).await;
         Ok(())
@@ -68,7 +72,7 @@ mod tests {
         .await;
         let text = failed.expect_err("the probe never succeeds").to_string();
         assert!(
-            text.starts_with("three polls: not within 1ms; last result: poll"),
+            text.starts_with("timed out waiting for \"three polls\": not within 1ms; last result: poll"),
             "{text}"
         );
     }

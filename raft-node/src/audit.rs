@@ -101,7 +101,7 @@ impl<S: StateStore> NodeCore<S> {
             let AuditPage { records, next, gap } = block_in_place_if(true, look)?;
             let mut lines = Vec::new();
             if let Some(kept_from) = gap {
-                tracing::warn!(after = %position, "audit records may have expired before they were written");
+                tracing::warn!(after = %position, "audit records may have expired before they were written to the audit log");
                 line::gap(&mut lines, self.book.id, position, kept_from);
             }
             for (position, at_ms, record) in &records {
@@ -217,7 +217,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         let outcome = self.write_command(command.into(), options).await?;
         if let Err(refused) = outcome.response {
-            tracing::error!(reason = %refused.detail, "failed to save the audit cursor");
+            tracing::error!(reason = %refused.detail, "failed to save the audit cursor (how far the audit log has been written)");
         }
         Ok(())
     }

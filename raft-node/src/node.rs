@@ -406,7 +406,7 @@ impl<S: StateStore> NodeCore<S> {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ReplicaError::ShuttingDown),
             Err(_) => Err(ReplicaError::NotReady(
-                "it has not caught up with the requested state".to_owned(),
+                "it has not caught up in time with the writes that this request must see".to_owned(),
             )),
         }
     }
@@ -615,5 +615,5 @@ impl<S: StateStore> Replica for NodeCore<S> {
 }
 
 fn unexpected(reply: &AdminReply) -> AdminError {
-    ReplicaError::CommitUnknown(format!("unexpected reply {reply:?}")).into()
+    ReplicaError::CommitUnknown(format!("unexpected reply {reply:?} to an administration request")).into()
 }

@@ -260,7 +260,7 @@ fn load_identity(dir: &Path) -> Result<Option<Identity>, OpenError> {
     let number = |name: &str| {
         line(name)?
             .parse::<u64>()
-            .map_err(|error| corrupt(format!("line {name}: {error}")))
+            .map_err(|error| corrupt(format!("the line for `{name}` has no valid number: {error}")))
     };
     let version = number("version")?;
     if version > seed::VERSION {
@@ -271,7 +271,9 @@ fn load_identity(dir: &Path) -> Result<Option<Identity>, OpenError> {
         });
     }
     let seed = match lines.get("seed") {
-        Some(line) => Some(Seed::of_line(line).ok_or_else(|| corrupt(format!("line seed: {line:?}")))?),
+        Some(line) => {
+            Some(Seed::of_line(line).ok_or_else(|| corrupt(format!("the line for `seed` is invalid: {line:?}")))?)
+        }
         None => None,
     };
     Ok(Some(Identity {

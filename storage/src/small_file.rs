@@ -58,7 +58,7 @@ fn parse(bytes: &[u8]) -> Result<Lines, String> {
     let sum_at = text.rfind("crc32 ").ok_or("it has no checksum")?;
     let (body, sum) = text.split_at(sum_at);
     if sum != format!("crc32 {:08x}\n", crc32fast::hash(body.as_bytes())) {
-        return Err("the block's checksum is wrong".to_owned());
+        return Err("the file's checksum is wrong".to_owned());
     }
     body.lines()
         .map(|line| match line.split_once(' ') {

@@ -68,7 +68,7 @@ impl Plan {
         ensure!(!self.answer_within.is_zero(), "the request time-out must not be zero");
         ensure!(
             self.sample <= SAMPLE_MAX,
-            "the sample size must be at most {SAMPLE_MAX}"
+            "the sample size (the number of operations to verify after the run) must be at most {SAMPLE_MAX}"
         );
         Ok(())
     }

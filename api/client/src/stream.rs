@@ -97,7 +97,11 @@ impl Client {
     pub(crate) fn follow(&self, path: String, from: StreamFrom) -> Result<RoomStream, Error> {
         let position = match &from {
             StreamFrom::Position(position) => {
-                HeaderValue::from_str(position).map_err(|_| Error::Invalid(format!("bad position {position:?}")))?;
+                HeaderValue::from_str(position).map_err(|_| {
+                    Error::Invalid(format!(
+                        "bad position {position:?}: use a position from an earlier response or event"
+                    ))
+                })?;
                 Some(position.clone())
             }
             _ => None,
@@ -168,7 +172,11 @@ impl RoomStream {
         let mut request = Request::read(with_query(self.path.clone(), &[("after", after)]))
             .header(ACCEPT, HeaderValue::from_static("text/event-stream"));
         if let Some(position) = &self.position {
-            let value = HeaderValue::from_str(position).map_err(|_| bad(format!("bad position {position:?}")))?;
+            let value = HeaderValue::from_str(position).map_err(|_| {
+                bad(format!(
+                    "bad position {position:?}: the stream cannot be resumed from it"
+                ))
+            })?;
             request = request.header(LAST_EVENT_ID, value);
         }
         let opened = self.client.open(&request).await?;
@@ -230,7 +238,12 @@ impl RoomStream {
 }
 
 fn data<T: DeserializeOwned>(frame: &Frame) -> Result<T, Error> {
-    serde_json::from_str(&frame.data).map_err(|error| bad(format!("{} event: {error}", frame.event)))
+    serde_json::from_str(&frame.data).map_err(|error| {
+        bad(format!(
+            "failed to parse the data of the {} event: {error}",
+            frame.event
+        ))
+    })
 }
 
 fn bad(detail: String) -> Error {

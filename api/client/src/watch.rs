@@ -49,7 +49,7 @@ impl<T: DeserializeOwned> Watch<T> {
                 && event == self.event
             {
                 return serde_json::from_value(data).map_err(|error| Error::BadResponse {
-                    detail: format!("{event} event: {error}"),
+                    detail: format!("failed to parse the data of the {event} event: {error}"),
                     write: false,
                 });
             }

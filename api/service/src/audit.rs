@@ -205,7 +205,7 @@ pub(crate) async fn finish(audit: &Audit) {
         .await
         .is_err()
     {
-        tracing::warn!("the most recent refusals and reads may be missing from the audit");
+        tracing::warn!("the most recent refusals and reads may be missing from the audit log: writing them timed out");
     }
 }
 
@@ -228,7 +228,7 @@ async fn write(audit: &Audit, notes: Vec<Note>) -> bool {
         match audit.replica.write(envelope.clone(), write_options(deadline)).await {
             Ok(_) => return true,
             Err(ReplicaError::ShuttingDown) => return false,
-            Err(error) => tracing::debug!(%error, "failed to write audit notes, retrying"),
+            Err(error) => tracing::debug!(%error, "failed to write audit records, retrying"),
         }
         let pause = tokio::time::sleep(BATCH_INTERVAL);
         tokio::select! {
@@ -388,7 +388,7 @@ impl Audit {
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no answer in time".to_owned(),
             };
-            tracing::warn!(why, "a cluster change may be missing from the audit");
+            tracing::warn!(why, "a cluster change may be missing from the audit log");
         }
     }
 }

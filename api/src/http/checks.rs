@@ -66,7 +66,9 @@ pub(crate) fn new_node(node: &NewNode) -> Result<(), Problem> {
     check_peer_addr(&node.peer_addr).map_err(|why| Problem::bad_request(format!("peer_addr: {why}")))?;
     // The two addresses must differ, because a node listens for clients and for peers on separate ports.
     if authority(&node.client_url) == Some(&node.peer_addr) {
-        return Err(Problem::bad_request("client_url and peer_addr name the same listener"));
+        return Err(Problem::bad_request(
+            "client_url and peer_addr name the same listener: give each its own host:port",
+        ));
     }
     Ok(())
 }

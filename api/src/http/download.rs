@@ -90,7 +90,10 @@ impl Served<'_> {
         let ranges = ranges.validate(self.bytes).map_err(|_| {
             Problem::new(
                 Kind::RangeNotSatisfiable,
-                format!("the file has only {} bytes", self.bytes),
+                format!(
+                    "the requested range cannot be served: the file has only {} bytes",
+                    self.bytes
+                ),
             )
             .with_header(header::CONTENT_RANGE, value(&format!("bytes */{}", self.bytes)))
         })?;

@@ -204,7 +204,8 @@ async fn count_response(app: &App, attended: &RequestMeta, response: Response) -
         // A 429 would wrongly imply that nothing was written.
         RouteKind::Write(_) if is_success => Problem::new(
             Kind::CommitUnknown,
-            "the write was applied, but this node holds too many unread responses to send this one",
+            "the write was applied, but its response was dropped: this node holds too many unread responses \
+             for clients",
         ),
         _ => problem,
     })

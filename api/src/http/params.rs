@@ -76,7 +76,11 @@ impl Params {
     }
 
     pub(crate) fn position(&self, name: &str) -> Result<Option<Position>, Problem> {
-        let bad = |_| Problem::bad_request(format!("{name} is not a valid position"));
+        let bad = |_| {
+            Problem::bad_request(format!(
+                "{name} is not a valid position: use a position from an earlier response, such as 1.1.907"
+            ))
+        };
         self.get(name).map(|text| text.parse().map_err(bad)).transpose()
     }
 

@@ -78,7 +78,7 @@ fn refusal(code: Code) -> (StatusCode, &'static str, &'static str, bool) {
         Code::IdempotencyMismatch => (
             S::UNPROCESSABLE_ENTITY,
             "idempotency_mismatch",
-            "The key was used with another request",
+            "The idempotency key was used with another request",
             false,
         ),
         Code::NotFound => (S::NOT_FOUND, "not_found", "Not found", false),
@@ -155,7 +155,10 @@ impl From<Error> for Problem {
         }
         if let Some(location) = &error.redirect {
             let Ok(location) = HeaderValue::from_str(location) else {
-                return Self::new(Kind::NoLeader, "the leader's address is not a valid header value");
+                return Self::new(
+                    Kind::NoLeader,
+                    "cannot redirect to the leader: the leader's address is not a valid header value",
+                );
             };
             headers.push((header::LOCATION, location));
         }

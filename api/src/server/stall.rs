@@ -74,7 +74,7 @@ impl<S> StallTimeout<S> {
         ready!(stall.as_mut().poll(cx));
         Poll::Ready(Err(io::Error::new(
             io::ErrorKind::TimedOut,
-            "the peer reads too slowly",
+            "the other side of the connection reads too slowly",
         )))
     }
 }

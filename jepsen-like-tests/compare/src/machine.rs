@@ -39,7 +39,8 @@ impl Machine {
         let (device, kind) = mount_of(&dir, &read("/proc/mounts")?).unwrap_or(("?".into(), "?".into()));
         ensure!(
             !IN_MEMORY.contains(&kind.as_str()),
-            "{} is a {kind}: nothing would be synced there; name a directory on a disk with --dir",
+            "{} is a {kind} file system in memory, so nothing would be synced to disk; name a directory on a \
+             disk with --dir",
             dir.display()
         );
         let mut syncs = time_syncs(&dir)?;

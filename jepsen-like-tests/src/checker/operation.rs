@@ -49,7 +49,10 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
             (process, Kind::Invoke) => {
                 if let Some(before) = open.insert(process, all.len()) {
                     let before = all[before].start.index;
-                    bail!("event {}: {process:?} begins while {before} is open", event.index);
+                    bail!(
+                        "event {}: {process:?} begins an operation while its operation from event {before} has not ended",
+                        event.index
+                    );
                 }
                 all.push(Operation {
                     start: event,
@@ -63,7 +66,7 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
                 let operation = &mut all[place];
                 ensure!(
                     operation.start.f == event.f && operation.start.key == event.key,
-                    "event {} does not match its process's open operation",
+                    "event {} does not match its process's open operation: the operation name or the key differs",
                     event.index
                 );
                 operation.end = Some(event);
@@ -196,7 +199,7 @@ fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
                 let text = text.as_str().context("a text in a batch is not a string")?;
                 ensure!(
                     answered.is_none() || seq.is_some(),
-                    "an acknowledged message without its seq"
+                    "the history has an acknowledged message without its seq"
                 );
                 room.sends.push(send(text, seq));
             }

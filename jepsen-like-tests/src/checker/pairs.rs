@@ -98,7 +98,7 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
                 );
                 if let Some(other) = open.insert(process, event) {
                     bail!(
-                        "event {}: {process:?} begins while {} is open",
+                        "event {}: {process:?} begins an operation while its operation from event {} has not ended",
                         event.index,
                         other.index
                     );
@@ -111,7 +111,7 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
                 let is_same = begun.f == event.f && begun.key == event.key;
                 ensure!(
                     is_same,
-                    "event {} does not match the open operation {}",
+                    "event {} does not match the open operation from event {}: the operation name or the key differs",
                     event.index,
                     begun.index
                 );

@@ -224,7 +224,7 @@ fn check_room(name: &str, room: &Room) -> Result<RoomVerdict> {
     // Differences between nodes are reported separately. All other checks use the longest copy.
     let longest = pages.iter().max_by_key(|(_, page)| page.len());
     let Some((_, log)) = longest else {
-        bail!("room {name} was never drained");
+        bail!("room {name} was never drained (read in full at the end of the run)");
     };
     let at: HashMap<&str, u64> = log.iter().map(|(seq, text)| (*text, *seq)).collect();
 
@@ -271,7 +271,7 @@ fn pages_of<'r, 'a>(drains: &'r [Drain<'a>]) -> Result<Vec<(u64, &'r Page<'a>)>>
                 let has = operation::hash_of(page.iter().copied());
                 ensure!(
                     has == *hash,
-                    "the room of node {node} has the hash {has} and not {hash}"
+                    "the messages read from node {node} have the hash {has}, but the history expects {hash}"
                 );
             }
         }

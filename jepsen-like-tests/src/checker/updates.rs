@@ -113,7 +113,10 @@ fn check_counter(name: &str, counter: &Counter, judgement: &mut Findings) -> Res
             from + 1
         ));
     }
-    ensure!(counter.end.is_some(), "counter {name} was never drained");
+    ensure!(
+        counter.end.is_some(),
+        "counter {name} was never drained (read at the end of the run)"
+    );
     let end = counter.end.unwrap_or_default();
     // Allow for the lost updates that were reported above.
     if end + counter.lost() < *acknowledged {

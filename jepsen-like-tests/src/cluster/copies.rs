@@ -10,7 +10,10 @@ impl Cluster {
     /// Copies a stopped node's data directory into the cluster's folder, and returns the path of the copy.
     pub fn copy_data(&self, id: u64) -> Result<PathBuf> {
         let node = self.node(id);
-        ensure!(!node.process.is_running(), "node {id} still runs");
+        ensure!(
+            !node.process.is_running(),
+            "node {id} still runs: stop it before copying its data"
+        );
         let copy = tempfile::tempdir_in(self.folder())?.keep();
         copy_folder(&node.data, &copy)?;
         Ok(copy)

@@ -234,7 +234,7 @@ impl Cluster {
         // After a retry, 404 means that an earlier attempt of unknown outcome has removed the node.
         ensure!(
             answer.status == 204 || (attempts > 1 && answer.status == 404),
-            "node {id} is not removed: {answer}"
+            "failed to remove node {id}: {answer}"
         );
         let node = self.node(id);
         if node.process().is_running() {
@@ -243,7 +243,7 @@ impl Cluster {
             let log = node.process().log_tail(super::TAIL_BYTES);
             ensure!(
                 log.contains("removed"),
-                "node {id} does not say that it was removed: {log}"
+                "the log of node {id} does not say that it was removed: {log}"
             );
         }
         self.forget(id);

@@ -740,7 +740,10 @@ impl Cluster {
     /// Empties the data directory of a stopped node.
     pub fn wipe(&self, id: u64) -> Result<()> {
         let node = self.node(id);
-        ensure!(!node.process.is_running(), "node {id} still runs");
+        ensure!(
+            !node.process.is_running(),
+            "node {id} still runs: stop it before erasing its data"
+        );
         std::fs::remove_dir_all(&node.data)?;
         Ok(std::fs::create_dir(&node.data)?)
     }

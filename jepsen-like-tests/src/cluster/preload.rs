@@ -99,7 +99,10 @@ impl Preloads {
         );
         let orders = orders.to_str().context("the FIFO's path is not valid UTF-8")?;
         let fifo = format!("{orders}-{pid}.in");
-        ensure!(Path::new(&fifo).exists(), "process {pid} does not listen at {fifo}");
+        ensure!(
+            Path::new(&fifo).exists(),
+            "process {pid} does not listen for fault injection commands: {fifo} does not exist"
+        );
         // fiu-ctrl waits until the process accepts the command, so it would hang if the process has just exited.
         run(
             "timeout",

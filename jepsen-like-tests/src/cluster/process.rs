@@ -49,7 +49,11 @@ impl Process {
     pub fn start(&self) -> Result<()> {
         let mut child = self.child.lock().expect("no holder of this lock panics");
         if let Some(before) = child.as_mut() {
-            ensure!(before.try_wait()?.is_some(), "process {} still runs", before.id());
+            ensure!(
+                before.try_wait()?.is_some(),
+                "process {} still runs: stop it before starting it again",
+                before.id()
+            );
             clocks::clean_up_after(before.id());
         }
         let log = OpenOptions::new().create(true).append(true).open(&self.log)?;

@@ -76,7 +76,10 @@ impl MembershipChange {
             }
             attempt += 1;
             if Instant::now() > end {
-                bail!("{self:?} with {new:?} did not finish within {CHANGE_TIMEOUT:?}; last result: {seen}");
+                bail!(
+                    "the membership change {self:?} with {new:?} did not finish within {CHANGE_TIMEOUT:?}; last \
+                 result: {seen}"
+                );
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

@@ -110,7 +110,11 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
     board.phase("draining");
     for workload in &parts.workloads {
         let drained = tokio::time::timeout(DRAIN_WITHIN, workload.drain(&stage)).await;
-        let drained = drained.unwrap_or_else(|_| Err(anyhow::anyhow!("not within {DRAIN_WITHIN:?}")));
+        let drained = drained.unwrap_or_else(|_| {
+            Err(anyhow::anyhow!(
+                "the final reads did not finish within {DRAIN_WITHIN:?}"
+            ))
+        });
         if let Err(error) = drained {
             found
                 .failures

@@ -39,7 +39,9 @@ impl RoomWriter for Append {
                 client.record(Kind::Ok, SEND, Entry { seq, ..entry });
                 Ok(seq)
             }
-            Reply::Decided(answer) => bail!("a message to a public room is answered by node {node} with {answer}"),
+            Reply::Decided(answer) => {
+                bail!("node {node} gave an unexpected response to a message sent to a public room: {answer}")
+            }
             reply => {
                 client.record_failure(SEND, room, reply);
                 client.back_off().await;

@@ -185,7 +185,10 @@ async fn transfer(client: &mut Client, accounts: &[Record]) -> Result<()> {
             Some(succeeded) => !(succeeded && is_spoiled),
             None => is_spoiled && answer.status == 404,
         };
-        ensure!(is_possible, "{name} (spoiled: {is_spoiled}) is answered with {answer}");
+        ensure!(
+            is_possible,
+            "unexpected response to transfer {name} (made to fail on purpose: {is_spoiled}): {answer}"
+        );
         if succeeded == Some(true) {
             client.record(Kind::Ok, TRANSFER, entry);
             return Ok(());

@@ -53,7 +53,9 @@ impl RoomWriter for Batches {
                 client.record(Kind::Ok, BATCH, Entry { seq, value, ..entry });
                 Ok(last)
             }
-            Reply::Decided(answer) => bail!("a batch to a public room is answered by node {node} with {answer}"),
+            Reply::Decided(answer) => {
+                bail!("node {node} gave an unexpected response to a batch sent to a public room: {answer}")
+            }
             reply => {
                 client.record_failure(BATCH, room, reply);
                 client.back_off().await;

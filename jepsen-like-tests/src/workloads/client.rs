@@ -233,7 +233,8 @@ pub(super) async fn retry_until_status(stage: &RunContext, node: u64, call: Call
         };
         ensure!(
             Instant::now() < until,
-            "{asked}: not within {HEALTHY_TIMEOUT:?}; last result: {reason}"
+            "the request {asked} did not get the expected status within {HEALTHY_TIMEOUT:?}; last result: \
+             {reason}"
         );
         tokio::time::sleep(RETRY_DELAY).await;
     }

@@ -141,7 +141,7 @@ async fn upload(client: &mut Client) -> Result<Option<Uploaded>> {
             client.record(Kind::Ok, UPLOAD, entry);
             Ok(Some(Uploaded { name, length, id }))
         }
-        Reply::Decided(answer) => bail!("{name} was refused: {answer}"),
+        Reply::Decided(answer) => bail!("the upload of {name} was refused: {answer}"),
         reply => {
             client.record_failure(UPLOAD, &name, reply);
             Ok(None)

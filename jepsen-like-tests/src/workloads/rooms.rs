@@ -164,11 +164,14 @@ async fn position(stage: &RunContext) -> Result<String> {
         let answer = stage.cluster.send(first, Call::get("/v1/rooms?limit=1")).await;
         match answer {
             Ok(answer) if answer.status == 200 => break answer,
-            other if Instant::now() > until => bail!("no linearizable read is answered: {other:?}"),
+            other if Instant::now() > until => bail!("no linearizable read succeeded in time; last result: {other:?}"),
             _ => tokio::time::sleep(RETRY_DELAY).await,
         }
     };
     let level = answer.header("X-Quorate-Level");
-    ensure!(level == Some("linearizable"), "a read of level {level:?}: {answer}");
+    ensure!(
+        level == Some("linearizable"),
+        "expected a linearizable read, but the response has level {level:?}: {answer}"
+    );
     answer.position()
 }

@@ -55,7 +55,9 @@ impl RoomWriter for Sends {
                     }
                     return Ok(Some(seq));
                 }
-                Reply::Decided(answer) => bail!("a message to a public room is answered by node {node} with {answer}"),
+                Reply::Decided(answer) => {
+                    bail!("node {node} gave an unexpected response to a message sent to a public room: {answer}")
+                }
                 // This attempt was not applied, but earlier ones may have been.
                 Reply::NotApplied(_) => {}
                 Reply::Unknown(error) => open = Some(error),
@@ -88,7 +90,8 @@ async fn resend(client: &mut Client, call: Call, seq: u64) -> Result<()> {
         let replayed = is_replayed(&answer);
         ensure!(
             answer.status == 201 && replayed && seq_of(&answer)? == seq,
-            "a copy of a message acknowledged at seq {seq} is answered by node {node} with {answer} (replayed: {replayed})"
+            "a message acknowledged at seq {seq} was sent again, and node {node} did not replay the original \
+             response: {answer} (replayed: {replayed})"
         );
     }
     Ok(())

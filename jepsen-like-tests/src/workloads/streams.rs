@@ -89,7 +89,10 @@ impl Workload for Streams {
                 let patience = Deadline::new("the stream reaches the end of the room", DRAINED_WITHIN);
                 while subscriber.at.after < last {
                     let begun = subscriber.connect(node, Cut::Behind(last)).await?;
-                    ensure!(begun, "node {node} ends the stream early");
+                    ensure!(
+                        begun,
+                        "failed to open the room's stream on node {node} for the final read"
+                    );
                     if subscriber.at.after < last {
                         let reason = format!("node {node} is at {} of {last}", subscriber.at.after);
                         patience.wait_or_fail(reason).await?;
@@ -140,7 +143,8 @@ async fn drain_pages(client: &mut Client, node: u64, room: &str, position: &str)
         }
         ensure!(
             shown.is_empty() || entries.last().is_some_and(|(seq, _)| *seq > after),
-            "node {node} shows a page of {room} that does not go beyond {after}"
+            "node {node} returned a page of {room} that does not go beyond seq {after}, although later \
+             messages were requested"
         );
         if shown.is_empty() || page.get("more_after").and_then(Value::as_bool) == Some(false) {
             break;

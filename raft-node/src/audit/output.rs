@@ -66,7 +66,7 @@ impl Output {
                 let file = io::stdout()
                     .as_fd()
                     .try_clone_to_owned()
-                    .context("audit: standard output")?;
+                    .context("audit: failed to open standard output")?;
                 (
                     Sink {
                         path: None,

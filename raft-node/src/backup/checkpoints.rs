@@ -207,9 +207,9 @@ impl<S: StateStore> NodeCore<S> {
                 state: PieceReader::open(dir, PIECE_BYTES)?,
             })
         });
-        let reader = taken
-            .await
-            .map_err(|error| ReplicaError::NotReady(format!("no checkpoint could be written: {error}")))?;
+        let reader = taken.await.map_err(|error| {
+            ReplicaError::NotReady(format!("no checkpoint could be written for the backup: {error}"))
+        })?;
         let backup = Backup {
             id: id.clone(),
             node: self.book.id,
@@ -236,10 +236,15 @@ impl<S: StateStore> NodeCore<S> {
         };
         let reader = self.backups.reader(id, piece, Instant::now()).ok_or_else(gone)?;
         if !(1..=reader.pieces()).contains(&piece) {
-            return Err(AdminError::NotFound(format!("the backup has no piece {piece}")));
+            return Err(AdminError::NotFound(format!(
+                "the backup has no piece {piece}: its data is split into pieces numbered from 1 to the backup's \
+             `pieces`"
+            )));
         }
         let read = self.read_piece(reader, piece - 1).await;
-        read.map_err(|error| ReplicaError::NotReady(format!("the piece could not be read: {error}")).into())
+        read.map_err(|error| {
+            ReplicaError::NotReady(format!("the requested part of the backup could not be read: {error}")).into()
+        })
     }
 
     /// Reads one piece. Here piece numbers start at 0.

@@ -323,7 +323,8 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Import(import) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
-                    "import acts as root and generates its own keys: omit --as and --idempotency-key".into(),
+                    "import acts as root and generates its own idempotency keys: omit --as and --idempotency-key"
+                        .into(),
                 ));
             }
             // An import runs unattended for a long time, so its time-out must outlast a failover or a restart.

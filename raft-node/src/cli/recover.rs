@@ -144,9 +144,9 @@ impl Recover {
                 into,
                 left_out: Some(why),
                 ..
-            }) if best.log_lost.as_ref() != Some(why) => {
-                Err(Failure::damaged(format!("{into} lacks a part of the log: {why}")))
-            }
+            }) if best.log_lost.as_ref() != Some(why) => Err(Failure::damaged(format!(
+                "the recovered data in {into} lacks a part of the log: {why}"
+            ))),
             _ => printed,
         }
     }

@@ -74,7 +74,9 @@ impl<S: StateStore> NodeCore<S> {
         let request = Request::Admin { request, timeout_ms };
         match self.pool.call(leader, Purpose::Forward, request, within).await {
             Ok(Reply::Admin(outcome)) => outcome,
-            Ok(other) => Err(AdminRefusal::Unknown(format!("unexpected reply {other:?}"))),
+            Ok(other) => Err(AdminRefusal::Unknown(format!(
+                "unexpected reply {other:?} from the leader"
+            ))),
             Err(CallError::NotSent(_) | CallError::Closed) => Err(AdminRefusal::NotLeader),
             Err(error) => Err(AdminRefusal::Unknown(format!(
                 "the request was forwarded to the leader, node {leader}, but failed: {error}"

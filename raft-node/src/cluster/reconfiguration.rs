@@ -157,7 +157,7 @@ impl<S: StateStore> NodeCore<S> {
                 begun(pending.change(ChangeStep::Contacting, pending.detail.clone()))
             } else {
                 Err(AdminRefusal::Conflict(format!(
-                    "node {} is being added: one change at a time",
+                    "node {} is being added: one change at a time, so try again when it has joined",
                     pending.node.id
                 )))
             };
@@ -217,7 +217,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         if let Some((other, _)) = standing.learner() {
             return Err(AdminRefusal::Conflict(format!(
-                "node {other} is being added: one change at a time"
+                "node {other} is being added: one change at a time, so try again when it has joined"
             )));
         }
         if standing.nodes.len() >= MEMBERS_MAX + usize::from(replaces.is_some()) {
@@ -302,7 +302,7 @@ impl<S: StateStore> NodeCore<S> {
             }
             if let Some((other, _)) = standing.learner() {
                 return Err(AdminRefusal::Conflict(format!(
-                    "node {other} is being added: one change at a time"
+                    "node {other} is being added: one change at a time, so try again when it has joined"
                 )));
             }
             self.await_live_quorum(&standing, None, Some(id)).await?;

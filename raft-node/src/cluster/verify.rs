@@ -38,7 +38,9 @@ impl<S: StateStore> NodeCore<S> {
         };
         let written = timeout_at(deadline, self.raft.client_write(Payload(mark.encode().into())))
             .await
-            .map_err(|_| AdminRefusal::NotReady("no majority confirmed the comparison in time".to_owned()))?
+            .map_err(|_| {
+                AdminRefusal::NotReady("no majority confirmed the comparison of the nodes' states in time".to_owned())
+            })?
             .map_err(|error| AdminRefusal::NotReady(error.to_string()))?;
         let index = written.log_id.index;
         let until = deadline.checked_sub(MARGIN).unwrap_or(deadline);
@@ -64,7 +66,7 @@ impl<S: StateStore> NodeCore<S> {
         let request = Request::StateHash { index, timeout_ms };
         match self.pool.call(id, Purpose::Forward, request, within).await {
             Ok(Reply::StateHash(answer)) => answer.map(|(_, hash)| hash),
-            Ok(other) => Err(format!("unexpected reply {other:?}")),
+            Ok(other) => Err(format!("unexpected reply {other:?} to a request for the state hash")),
             Err(error) => Err(error.to_string()),
         }
     }

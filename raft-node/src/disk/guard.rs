@@ -55,8 +55,8 @@ impl DiskGuard {
         if self.majority_low.swap(low, Ordering::Relaxed) != low {
             tracing::warn!(
                 low,
-                "the number of voters with nearly full disks crossed the limit; writes are refused while \
-                 low=true"
+                "the disk space status of the cluster has changed: writes are refused while low=true, which \
+                 means that at least half of the voters have nearly full disks"
             );
         }
     }

@@ -121,7 +121,10 @@ impl<S: StateStore> Files<S> {
                     }
                     Err(missing) => {
                         let advice = "start the other nodes, or use --local to back up without this file";
-                        return Err(io::Error::other(format!("{}: {missing}; {advice}", content.digest)));
+                        return Err(io::Error::other(format!(
+                            "failed to back up the uploaded file with digest {}: {missing}; {advice}",
+                            content.digest
+                        )));
                     }
                 }
             }

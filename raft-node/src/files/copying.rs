@@ -23,7 +23,7 @@ const BLOCKS_AT_ONCE: usize = 2;
 
 #[derive(Debug, Clone, thiserror::Error)]
 pub(super) enum CopyError {
-    #[error("{COPIES_MAX} other files are being copied")]
+    #[error("the node is busy: {COPIES_MAX} other files are being copied")]
     Busy,
     #[error("the disk is full")]
     DiskFull,
@@ -102,7 +102,7 @@ impl<S: StateStore> Files<S> {
         }
         if writer.content() != content {
             return Err(CopyError::Failed(
-                "the copy from other nodes has a wrong digest".to_owned(),
+                "the file copied from other nodes has a wrong digest (checksum)".to_owned(),
             ));
         }
         self.finish(writer).await.map(drop)

@@ -22,7 +22,7 @@ const ASK_NEXT_AFTER: Duration = Duration::from_millis(500);
 
 /// The error when no node returned a block.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("no node that answers has this file whole")]
+#[error("no reachable node has an intact copy of this file")]
 pub(super) struct Missing {
     /// The nodes that reported that they lack the block. The other nodes may have it.
     pub(super) lacking: BTreeSet<u64>,

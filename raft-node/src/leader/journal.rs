@@ -59,7 +59,7 @@ impl<S: StateStore> NodeCore<S> {
             .await
         {
             Ok(_) => tracing::debug!(%through, "the journal was trimmed"),
-            Err(error) => tracing::debug!(?error, "the journal was not trimmed"),
+            Err(error) => tracing::debug!(?error, "failed to trim the journal of recent changes"),
         }
     }
 }

@@ -131,7 +131,7 @@ async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, nod
             },
             Err(ReplicaError::ShuttingDown) => return,
             Err(error) => {
-                tracing::warn!(%error, "failed to drop the lock waiters of an earlier run, trying again");
+                tracing::warn!(%error, "failed to drop the lock waiters of an earlier run of this node, trying again");
                 tokio::time::sleep(RETRY_DELAY).await;
             }
         }

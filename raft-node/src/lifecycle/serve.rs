@@ -137,7 +137,7 @@ async fn run_as(
     let mut peer_listener: BoxListener = Box::new(peer_listener);
     let mut parts = Parts {
         store_id: u128::from_str_radix(&identity.store_id, 16)
-            .context("the data directory's store id is not a number")?,
+            .context("the store id in the data directory's IDENTITY file is not a hexadecimal number")?,
         run: RunId(uuid::Uuid::new_v4().as_u128()),
         wall: Arc::new(wall_ms),
         transport,
@@ -254,15 +254,15 @@ async fn run_as(
         () = shut_down => {}
         Some(reason) = fatal_rx.recv() => bail!(reason),
         _ = termination.next() => {
-            kill_after_timeout("ended by a second signal".to_owned());
-            bail!("ended by a second signal");
+            kill_after_timeout("a second signal interrupted the graceful shutdown".to_owned());
+            bail!("a second signal interrupted the graceful shutdown");
         }
     }
     log.close();
     if let Ok(reason) = fatal_rx.try_recv() {
         bail!(reason);
     }
-    state.sync().context("failed to flush the state")?;
+    state.sync().context("failed to flush the state database to disk")?;
     tracing::info!("node stopped");
     Ok(())
 }

@@ -131,7 +131,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         versions,
         on_fatal.clone(),
     )
-    .context("failed to open the state")?
+    .context("failed to open the state database")?
     .with_leader_changes(book.confirmations.leader_changes.clone());
     let applied = machine.applied_now();
     let next_expiry = machine.next_expiry();

@@ -43,7 +43,7 @@ impl Supervisor {
             std::process::id(),
         );
         Self::at(&address, patience)
-            .inspect_err(|error| tracing::warn!(?address, %error, "failed to use NOTIFY_SOCKET"))
+            .inspect_err(|error| tracing::warn!(?address, %error, "failed to use NOTIFY_SOCKET, so systemd gets no status from this node"))
             .ok()
     }
 
@@ -69,7 +69,7 @@ impl Supervisor {
     /// Reports that the node has begun to shut down, which may take a while.
     pub fn say_stopping(&self) {
         if let Err(error) = self.notify("STOPPING=1\nSTATUS=shutting down") {
-            tracing::debug!(%error, "failed to notify the supervisor");
+            tracing::debug!(%error, "failed to notify the supervisor (systemd) of the shutdown");
         }
     }
 

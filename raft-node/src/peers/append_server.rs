@@ -72,7 +72,7 @@ impl<S: StateStore> AppendServer<S> {
     fn enqueue(&mut self, request: Option<Frame<Request>>) -> bool {
         let Some(frame) = request else { return false };
         let Request::StreamAppend { session, append } = frame.body else {
-            tracing::warn!("a peer sent an unexpected request on an append connection; closing it");
+            tracing::warn!("a peer sent an unexpected request on a log replication connection; closing it");
             return false;
         };
         let confirmations = &self.core.book.confirmations;
@@ -87,7 +87,7 @@ impl<S: StateStore> AppendServer<S> {
                 true
             }
             Err(error) => {
-                tracing::warn!(%error, "a peer sent an unreadable append; closing the connection");
+                tracing::warn!(%error, "a peer sent an unreadable log replication request; closing the connection");
                 false
             }
         }

@@ -79,7 +79,7 @@ impl Decoder for Framing {
 fn damaged() -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
-        "a frame has a wrong checksum: it was damaged in transit, or comes from an older build",
+        "a network frame has a wrong checksum: it was damaged in transit, or comes from an older build",
     )
 }
 

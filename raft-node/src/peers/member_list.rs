@@ -40,7 +40,8 @@ struct Peers {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityError {
     #[error(
-        "node {id} has store {found:032x}, but the cluster knows it with store {known:032x}: its disk was wiped or swapped"
+        "node {id} has store id {found:032x}, but the cluster knows it with store id {known:032x}: its \
+         disk was wiped or swapped"
     )]
     OtherStore { id: u64, known: u128, found: u128 },
     #[error("node {id} belongs to cluster {found}, but this node belongs to cluster {own}")]

@@ -161,7 +161,9 @@ fn unreachable(error: impl ToString) -> RPCError<TypeConfig> {
 }
 
 fn unexpected(reply: &Reply) -> RPCError<TypeConfig> {
-    RPCError::Network(NetworkError::from_string(format!("unexpected reply {reply:?}")))
+    RPCError::Network(NetworkError::from_string(format!(
+        "unexpected reply {reply:?} to a Raft request"
+    )))
 }
 
 impl RaftNetworkV2<TypeConfig> for PeerClient {

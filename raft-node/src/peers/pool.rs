@@ -186,7 +186,7 @@ impl Pool {
                 Ok(connection) => return Probe::Met(Box::new(connection)),
                 Err(DialError::Connect { error, .. }) if error.kind() == ErrorKind::ConnectionRefused => {}
                 Err(error) => {
-                    tracing::debug!(peer = to, %error, "a probe was inconclusive");
+                    tracing::debug!(peer = to, %error, "failed to find out whether the leader's process is running");
                     probe = match (error, probe) {
                         (DialError::Timeout { .. }, _) | (_, Probe::Silent) => Probe::Silent,
                         _ => Probe::Unclear,

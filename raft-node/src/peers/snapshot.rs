@@ -114,7 +114,9 @@ pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> 
             Ok(vote)
         }
         Reply::SnapshotInstalled(Err(reason)) | Reply::Stopped(reason) => Err(SendError::Failed(reason)),
-        other => Err(SendError::Failed(format!("unexpected reply {other:?}"))),
+        other => Err(SendError::Failed(format!(
+            "unexpected reply {other:?} while sending a snapshot"
+        ))),
     }
 }
 
@@ -122,7 +124,9 @@ async fn send_part(pool: &Arc<Pool>, to: u64, request: Request) -> Result<(), Se
     match pool.call(to, Purpose::Snapshot, request, CHUNK_TIMEOUT).await? {
         Reply::SnapshotTaken(Ok(())) => Ok(()),
         Reply::SnapshotTaken(Err(reason)) | Reply::Stopped(reason) => Err(SendError::Failed(reason)),
-        other => Err(SendError::Failed(format!("unexpected reply {other:?}"))),
+        other => Err(SendError::Failed(format!(
+            "unexpected reply {other:?} while sending a snapshot"
+        ))),
     }
 }
 
@@ -186,7 +190,7 @@ impl Receiver {
 
     pub async fn chunk(&mut self, chunk: Chunk) -> Result<(), String> {
         let Some(Incoming { vote, meta, mut writer }) = self.incoming.take() else {
-            return Err("no snapshot was begun on this connection".to_owned());
+            return Err("received a part of a snapshot, but no snapshot was begun on this connection".to_owned());
         };
         let bytes = chunk.bytes.len() as u64;
         let writer = store_blocking(move || {
@@ -201,7 +205,7 @@ impl Receiver {
 
     pub async fn end<S: StateStore>(&mut self, raft: &Raft<S>) -> Result<Vote, String> {
         let Some(Incoming { vote, meta, writer }) = self.incoming.take() else {
-            return Err("no snapshot was begun on this connection".to_owned());
+            return Err("received the end of a snapshot, but no snapshot was begun on this connection".to_owned());
         };
         let files = store_blocking(move || writer.finish()).await?;
         let snapshot = Snapshot {

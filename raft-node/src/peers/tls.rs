@@ -232,7 +232,7 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Loaded<Configs>, String> {
     {
         authorities.insert(xxh3_64(&authority));
         let added = roots.add(authority);
-        added.map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;
+        added.map_err(|error| format!("the certificate of the certificate authority (CA) cannot be used: {error}"))?;
     }
     let roots = Arc::new(roots);
     let verifier = Arc::new(ClusterVerifier {
@@ -241,7 +241,7 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Loaded<Configs>, String> {
     });
     let own_facts = chain_info(&own.cert)?;
     let clients = WebPkiClientVerifier::builder_with_provider(roots, provider()).build();
-    let clients = clients.map_err(|error| format!("the authority cannot be used: {error}"))?;
+    let clients = clients.map_err(|error| format!("the certificate authority (CA) cannot be used: {error}"))?;
     // Check this node's certificate as its peers will: as a server certificate, and as a client certificate.
     let checked = verifier
         .check(&own.cert)

@@ -61,7 +61,9 @@ impl ReadIndex {
         let (tx, rx) = oneshot::channel();
         self.queue.try_send(tx).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => ReadIndexError::Overloaded,
-            mpsc::error::TrySendError::Closed(_) => ReadIndexError::NotConfirmed("read task has stopped".to_owned()),
+            mpsc::error::TrySendError::Closed(_) => {
+                ReadIndexError::NotConfirmed("the task that confirms the leader for reads has stopped".to_owned())
+            }
         })?;
         rx.await
             .unwrap_or_else(|_| Err(ReadIndexError::NotConfirmed("this node is shutting down".to_owned())))

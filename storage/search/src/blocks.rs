@@ -114,5 +114,5 @@ fn checksum(number: usize, block: &[u8]) -> [u8; CHECKSUM_BYTES] {
 }
 
 fn damaged() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "the file is damaged")
+    io::Error::new(io::ErrorKind::InvalidData, "a file of the search index is damaged")
 }

@@ -98,7 +98,7 @@ impl IndexDirectory {
 
     fn run_io<T>(&self, work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
         if self.0.is_closed.load(Ordering::Relaxed) {
-            return Err(io::Error::other("the index is closed"));
+            return Err(io::Error::other("the search index is closed"));
         }
         work().inspect_err(|error| self.record_error(error))
     }

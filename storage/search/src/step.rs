@@ -72,7 +72,9 @@ pub(crate) fn step(
     while stale.through < towards && stale.count < count_max {
         if !shared.read(|view| stale.read_on(view, space, count_max))? {
             return Err(IndexError::Unusable(
-                "the search index is too far behind: the changes that it needs are no longer in the journal".to_owned(),
+                "the search index is too far behind: the changes that it needs are no longer in the journal of \
+                 recent changes"
+                    .to_owned(),
             ));
         }
     }

@@ -57,7 +57,7 @@ fn copy(beside: &Path, store: &Store, log: &Recovered, options: &LogOptions) -> 
     while next < log.next {
         let records = store.read(next, log.next, &mut Budget::new(PIECE_BYTES))?;
         let Some(last) = records.last().map(|record| record.id) else {
-            return Err(io::Error::other(format!("entry {next} cannot be read")));
+            return Err(io::Error::other(format!("log entry {next} cannot be read")));
         };
         next = last.index + 1;
         write(vec![Op::Append(records)], Some(last))?;

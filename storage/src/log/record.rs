@@ -117,7 +117,7 @@ pub(super) fn encode_log_id(key: &[u8], id: &LogId) -> Vec<u8> {
 }
 
 pub(super) fn decode_log_id(key: &[u8], value: &[u8]) -> Result<LogId, String> {
-    let body = unseal(key, value).map_err(|reason| format!("log id: {reason}"))?;
+    let body = unseal(key, value).map_err(|reason| format!("invalid record of a log id: {reason}"))?;
     codec::decode(Kind::LOG_ID, LOG_ID_VERSION, body).map_err(|error| error.to_string())
 }
 
@@ -132,7 +132,7 @@ pub(super) fn unseal<'a>(key: &[u8], value: &'a [u8]) -> Result<&'a [u8], String
         return Err("it is too short".to_owned());
     };
     if u32::from_be_bytes(*sum) != checksum(key, body) {
-        return Err("the block's checksum is wrong".to_owned());
+        return Err("the record's checksum is wrong".to_owned());
     }
     Ok(body)
 }

@@ -152,7 +152,8 @@ impl StateStore for MemoryState {
     }
 
     fn install(&self, dir: &Path) -> Result<Applied, Fatal> {
-        let mut image = load(dir).map_err(|error| Fatal::Io(format!("install {}: {error}", dir.display())))?;
+        let mut image = load(dir)
+            .map_err(|error| Fatal::Io(format!("failed to install the snapshot in {}: {error}", dir.display())))?;
         image.installed = image.applied.last;
         small_file::remove_tree(dir).map_err(|error| Fatal::Io(error.to_string()))?;
         let applied = image.applied.clone();
@@ -229,7 +230,7 @@ fn load(dir: &Path) -> std::io::Result<Image> {
         .split_last_chunk::<4>()
         .filter(|(body, sum)| crc32fast::hash(body).to_be_bytes() == **sum);
     let Some((mut rest, _)) = whole else {
-        return Err(damaged("the block's checksum is wrong".to_owned()));
+        return Err(damaged("the file's checksum is wrong".to_owned()));
     };
     let mut parts = Vec::new();
     while let Some((length, after)) = rest.split_first_chunk::<8>() {

@@ -70,7 +70,7 @@ pub fn create_from_checkpoint(state_dir: &Path, checkpoint: &Path) -> Result<(),
         Pointer::FIRST.save(state_dir)?;
         Ok(dir)
     };
-    begin().map_err(|error| OpenError::io(format!("begin a state in {}", state_dir.display()), error))?;
+    begin().map_err(|error| OpenError::io(format!("create the state database in {}", state_dir.display()), error))?;
     Ok(())
 }
 

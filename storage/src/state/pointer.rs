@@ -52,7 +52,7 @@ impl Pointer {
         let installed = match lines.get("installed").map(|text| parse_log_id(text)) {
             None => None,
             Some(Some(id)) => Some(id),
-            Some(None) => return Err(corrupt("its installed log id is invalid".to_owned())),
+            Some(None) => return Err(corrupt("it has an invalid `installed` line".to_owned())),
         };
         Ok(Some(Pointer { generation, installed }))
     }

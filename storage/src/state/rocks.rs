@@ -138,7 +138,7 @@ impl RocksState {
         if found.is_none() {
             initialize(&db).map_err(|error| OpenError::rocks(&generation_dir, error))?;
             small_file::sync_tree(dir).map_err(during("sync"))?;
-            pointer.save(dir).map_err(during("write the pointer of"))?;
+            pointer.save(dir).map_err(during("write the file `POINTER` in"))?;
         }
         pointer.clean(dir).map_err(during("clean"))?;
         let applied = read_applied(&db)
@@ -192,7 +192,9 @@ impl RocksState {
 
     fn refuse_after_failure(&self) -> Result<(), Fatal> {
         match self.shared.failed.load(Ordering::Acquire) {
-            true => Err(Fatal::Io("an earlier write or sync of the state failed".to_owned())),
+            true => Err(Fatal::Io(
+                "an earlier write or sync of the state database failed".to_owned(),
+            )),
             false => Ok(()),
         }
     }

@@ -66,7 +66,9 @@ impl Manifest {
     /// used as file names.
     pub(super) fn check(&self) -> io::Result<()> {
         if self.files.is_empty() {
-            return Err(refused("the manifest names no files".to_owned()));
+            return Err(refused(
+                "the manifest names no files, but a snapshot or backup needs at least one".to_owned(),
+            ));
         }
         if self.files.len() > FILES_MAX {
             return Err(refused(format!(

@@ -33,7 +33,7 @@ impl Pieces {
         let manifest = Manifest { files };
         manifest.check()?;
         if piece_bytes == 0 || usize::try_from(piece_bytes).is_err() {
-            return Err(refused(format!("invalid piece size: {piece_bytes} bytes")));
+            return Err(refused(format!("invalid piece size for a backup: {piece_bytes} bytes")));
         }
         Ok(Pieces { manifest, piece_bytes })
     }
@@ -85,7 +85,8 @@ impl Pieces {
         let mut bytes = Vec::with_capacity(usize::try_from(self.bytes_of(piece)).unwrap_or_default());
         for part in self.parts(piece) {
             let path = dir.join(&part.file.name);
-            let failed = |error: io::Error| io::Error::new(error.kind(), format!("read {}: {error}", path.display()));
+            let failed =
+                |error: io::Error| io::Error::new(error.kind(), format!("failed to read {}: {error}", path.display()));
             let begin = bytes.len();
             bytes.resize(begin + part.bytes, 0);
             let file = File::open(&path).map_err(failed)?;
@@ -165,7 +166,7 @@ impl PieceWriter {
         let expected = self.pieces.bytes_of(piece);
         if bytes.len() as u64 != expected {
             return Err(refused(format!(
-                "piece {piece} has {} bytes, not {expected}",
+                "the backup's piece {piece} has {} bytes, not {expected}",
                 bytes.len()
             )));
         }
@@ -173,7 +174,8 @@ impl PieceWriter {
         for part in self.pieces.parts(piece) {
             let (own, after) = rest.split_at(part.bytes);
             let path = self.dir.join(&part.file.name);
-            let failed = |error: io::Error| io::Error::new(error.kind(), format!("write {}: {error}", path.display()));
+            let failed =
+                |error: io::Error| io::Error::new(error.kind(), format!("failed to write {}: {error}", path.display()));
             let file = File::options().write(true).open(&path).map_err(failed)?;
             file.write_all_at(own, part.offset).map_err(failed)?;
             rest = after;
@@ -186,7 +188,10 @@ impl PieceWriter {
         for file in self.pieces.files() {
             let found = fs::metadata(self.dir.join(&file.name))?.len();
             if found != file.bytes {
-                return Err(refused(format!("{} has {found} bytes, not {}", file.name, file.bytes)));
+                return Err(refused(format!(
+                    "the restored file {} has {found} bytes, not {}",
+                    file.name, file.bytes
+                )));
             }
         }
         small_file::sync_tree(&self.dir)

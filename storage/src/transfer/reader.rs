@@ -50,7 +50,8 @@ impl SnapshotReader {
                 continue;
             }
             let path = self.dir.path().join(&entry.name);
-            let failed = |error: io::Error| io::Error::new(error.kind(), format!("read {}: {error}", path.display()));
+            let failed =
+                |error: io::Error| io::Error::new(error.kind(), format!("failed to read {}: {error}", path.display()));
             let opened = match &mut self.opened {
                 Some(opened) => opened,
                 none => none.insert(File::open(&path).map_err(failed)?),

@@ -110,7 +110,7 @@ impl SnapshotWriter {
         }
         if bytes as u64 > entry.bytes - self.offset {
             return Err(refused(format!(
-                "{} has {} bytes, but a chunk ends at byte {}",
+                "the snapshot file {} has {} bytes, but a chunk ends at byte {}",
                 entry.name,
                 entry.bytes,
                 self.offset + bytes as u64
@@ -173,5 +173,5 @@ fn parent(path: &Path) -> &Path {
 }
 
 fn failed(what: &str, path: &Path, error: io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{what} {}: {error}", path.display()))
+    io::Error::new(error.kind(), format!("failed to {what} {}: {error}", path.display()))
 }

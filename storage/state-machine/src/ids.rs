@@ -127,7 +127,7 @@ impl std::fmt::Display for Position {
 
 /// The text is not a position.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a position of this store")]
+#[error("not a position of this store: pass a position exactly as the server returned it")]
 pub struct InvalidPosition;
 
 impl std::str::FromStr for Position {

@@ -196,7 +196,9 @@ impl Failover {
         let sending = tokio::spawn(send_all(board.clone(), self.per_second, stopped));
         let rounds = self.all_rounds(&board, disturber, &mut say).await;
         stop.send_replace(true);
-        sending.await.context("the senders ended early")?;
+        sending
+            .await
+            .context("the task that sends the benchmark's messages ended unexpectedly")?;
         let (rounds, calm_gap) = rounds?;
         self.report(&board, rounds, calm_gap).await
     }
@@ -236,7 +238,9 @@ impl Failover {
         disturber.disturb(leader_before).await?;
         let (leader_after, _) = self.leader(began + self.recover_within, Some(leader_before)).await?;
         let again = timeout_at(began + self.recover_within, board.acknowledged_after(Instant::now()));
-        again.await.context("no write was acknowledged after the disturbance")?;
+        again
+            .await
+            .context("no write was acknowledged in time after the leader was stopped or replaced")?;
         sleep(self.calm).await;
         let gap = board.take_gap();
         disturber.mend(leader_before).await?;

@@ -128,7 +128,7 @@ impl Readers {
         if (page.messages.len() as u64) < count {
             let room = self.stage.room(room);
             return Err(Fault::Wrong(format!(
-                "the page of {room} after {after} has {} messages instead of {count}",
+                "the page of messages in room {room} after seq {after} has {} messages instead of {count}",
                 page.messages.len()
             )));
         }

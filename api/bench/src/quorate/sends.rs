@@ -193,7 +193,7 @@ impl Senders {
                 Ok(())
             }
             Ok(message) => Err(VerifyError::Lie(format!(
-                "message {} of {room} was sent with text number {:x}, but its text is {:?}",
+                "message {} of {room} was sent with a text that encodes the number {:x}, but its text is {:?}",
                 placed.seq,
                 placed.number,
                 message.text.map(|text| text.chars().take(40).collect::<String>())

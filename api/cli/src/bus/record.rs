@@ -202,7 +202,9 @@ fn parse_fence(text: &str) -> Result<(String, u64), String> {
     let (lock, token) = text.rsplit_once(':').unwrap_or_default();
     match token.parse() {
         Ok(token) if !lock.is_empty() => Ok((lock.to_owned(), token)),
-        _ => Err("expected a name and a token, such as deploy:17592186044424".to_owned()),
+        _ => Err(
+            "expected a name and a token of a lock or election as NAME:TOKEN, such as deploy:17592186044424".to_owned(),
+        ),
     }
 }
 

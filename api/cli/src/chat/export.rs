@@ -114,7 +114,7 @@ pub(crate) async fn check_same_room(client: &Client, room: &Room) -> Result<(), 
     match client.room(&room.room).await?.id == room.id {
         true => Ok(()),
         false => Err(Failure::conflict(format!(
-            "{} was deleted and recreated during the export",
+            "the room {} was deleted and recreated during the export",
             room.room
         ))),
     }

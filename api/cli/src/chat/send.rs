@@ -97,7 +97,9 @@ impl Send {
 
     async fn with_files(&self, client: &Client, text: String, key: Option<String>) -> Result<Sent, Failure> {
         if text == "-" {
-            return Err(Failure::Usage("files cannot be attached when the text is -".into()));
+            return Err(Failure::Usage(
+                "files cannot be attached when the text is - (read from standard input)".into(),
+            ));
         }
         if self.file.len() + self.file_id.len() > MESSAGE_FILES_MAX {
             return Err(Failure::Usage(format!(

@@ -75,7 +75,7 @@ impl Client {
                 sha256: sha256.to_owned(),
             }),
             None => Err(Error::BadResponse {
-                detail: format!("the backup piece has no {SHA256_HEADER} header"),
+                detail: format!("the response with a part of the backup has no {SHA256_HEADER} header"),
                 write: false,
             }),
         }

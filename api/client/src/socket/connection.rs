@@ -58,7 +58,7 @@ impl Connection {
         let target = format!("ws{}/v1/ws", url.strip_prefix("http").unwrap_or(url));
         let mut request = target
             .into_client_request()
-            .map_err(|error| failed("not a URL", &error))?;
+            .map_err(|error| failed("the node's address is not a URL", &error))?;
         request.headers_mut().extend(identity.clone());
         request
             .headers_mut()

@@ -104,8 +104,8 @@ impl Outgoing {
     /// Sends a `POST` request once, without retries.
     pub async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<ResponseHead, SendError> {
         let reserved = tokio::time::timeout(PERMIT_TIMEOUT, self.reserve(url)).await;
-        let reserved =
-            reserved.map_err(|_| SendError::NotSent("the node has too many outgoing requests".to_owned()))?;
+        let reserved = reserved
+            .map_err(|_| SendError::NotSent("the node has too many outgoing requests in progress".to_owned()))?;
         self.post_to(reserved?, headers, body).await
     }
 

@@ -225,7 +225,9 @@ async fn dead(call: Call) -> Result<Response, Problem> {
 pub(super) fn position_page(params: &Params, list: List) -> Result<(Option<Position>, u32), Problem> {
     let (after, limit) = page_params(params, list)?;
     let after = after.map(|after| after.parse()).transpose();
-    let after = after.map_err(|_| Problem::bad_request("the cursor does not belong to this list"))?;
+    let after = after.map_err(|_| {
+        Problem::bad_request("the cursor does not belong to this list: use the next_cursor of the previous page")
+    })?;
     Ok((after, limit))
 }
 

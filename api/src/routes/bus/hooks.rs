@@ -189,7 +189,11 @@ async fn deliveries(call: Call) -> Result<Response, Problem> {
 async fn retry(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let queue = Queue::hook(call.name("hook")?);
-    let bad = |_| Problem::bad_request("the id in the path must be the position of a change");
+    let bad = |_| {
+        Problem::bad_request(
+            "the id in the path must be the position of a change, as shown in the hook's list of deliveries",
+        )
+    };
     let positions = Some(vec![call.text("id")?.parse().map_err(bad)?]);
     let committed = call.write(intent, Requeue { queue, positions }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))

@@ -226,7 +226,10 @@ async fn acquire_as_step(
     match propose_acquire(call, intent, mode, command).await {
         Ok(committed) => match committed.result.clone() {
             Acquired::Held(done) => held_response(&lock, mode, &committed.with(done)),
-            Acquired::Waiting(_) => Err(Problem::internal("a transaction was queued for a lock", true)),
+            Acquired::Waiting(_) => Err(Problem::internal(
+                "a transaction was queued for a lock, although transactions never wait: this is a bug",
+                true,
+            )),
         },
         Err(problem) => Err(with_held_by(call, &lock, problem, deadline).await),
     }

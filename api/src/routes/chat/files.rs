@@ -138,7 +138,13 @@ async fn download(call: Call) -> Result<Response, Problem> {
         file_in_path(&call)?,
         max_picture_size(&params)?,
     );
-    let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is malformed"));
+    let parse = |text| {
+        Link::parse(text).ok_or_else(|| {
+            Problem::bad_request(
+                "the query parameter `link` is malformed: use the download URL exactly as it was returned",
+            )
+        })
+    };
     let link = params.get("link").map(parse).transpose()?;
     let intent = if link.is_some() { intent.into_root() } else { intent };
     let (context, consistency) = intent.into_context(&call)?;

@@ -81,7 +81,7 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
     if read.answer.id == UserId::ROOT {
         return Err(Problem::refused(quorate_state_machine::Rejection::new(
             Code::Forbidden,
-            "root has no presence: use a user's token or X-Quorate-User",
+            "root has no presence (online status): use a user's token or X-Quorate-User",
         )));
     }
     call.app.announce_presence(read.answer.id, Some((state, status)));

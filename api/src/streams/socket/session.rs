@@ -170,7 +170,9 @@ impl SocketSession {
 
     /// Refuses a `follow` frame while another feed is still starting.
     pub(super) fn refuse_second_follow(&self, id: String) -> SocketAnswer {
-        let problem = Problem::bad_request("wait for the response to the previous follow frame");
+        let problem = Problem::bad_request(
+            "a follow frame is still being processed: wait for the response to the previous follow frame",
+        );
         self.refusal(Some(id), problem, "follow", Instant::now())
     }
 

@@ -260,6 +260,6 @@ async fn leader(urls: &[String; 3]) -> Result<Endpoint> {
     known.dedup();
     match (&known[..], found) {
         ([leader], Some(endpoint)) if *leader != 0 => Ok(endpoint),
-        _ => bail!("the members report these leaders: {known:?}"),
+        _ => bail!("the etcd members do not agree on one leader yet; they report these leaders: {known:?}"),
     }
 }

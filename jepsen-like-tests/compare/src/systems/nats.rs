@@ -205,7 +205,7 @@ async fn try_to_make_stream(addresses: &[String]) -> Result<usize> {
     let info = stream.get_info().await?;
     let cluster = info.cluster.context("the stream is in no cluster")?;
     if cluster.replicas.len() + 1 != addresses.len() || cluster.replicas.iter().any(|replica| !replica.current) {
-        bail!("not all replicas are there yet");
+        bail!("not all replicas of the stream exist and are up to date yet");
     }
     let leader = cluster.leader.context("the stream has no leader")?;
     let id = leader.strip_prefix("nats-").and_then(|id| id.parse().ok());

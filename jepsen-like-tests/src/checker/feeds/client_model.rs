@@ -101,7 +101,7 @@ impl Room {
         if seq > self.last_seq {
             ensure!(
                 seq == self.last_seq + 1,
-                "message {seq} arrived directly after {}",
+                "messages are missing from the feed: message {seq} arrived directly after {}",
                 self.last_seq
             );
             let counts = count > self.count;

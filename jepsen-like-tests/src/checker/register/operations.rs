@@ -155,7 +155,7 @@ fn add(
     match pair.outcome() {
         Outcome::Done => {
             let (rev, complete_ns) = (pair.rev()?, Some(pair.complete_ns()));
-            ensure!(rev > 0, "revs count from 1");
+            ensure!(rev > 0, "an acknowledged write has revision 0, but revs count from 1");
             register.writes.push(Write {
                 rev,
                 complete_ns,

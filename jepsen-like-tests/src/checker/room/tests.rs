@@ -356,7 +356,10 @@ fn a_history_that_cannot_be_judged_is_an_error_and_not_a_pass() {
         let events = history::read(&events(scenario)).expect("the notation makes well-formed lines");
         check(&events).expect_err("it cannot be judged").to_string()
     };
-    assert_eq!(error("send a 0-10 -> 1"), "room r was never drained");
+    assert_eq!(
+        error("send a 0-10 -> 1"),
+        "room r was never drained (read in full at the end of the run)"
+    );
     let twice = "send a 0-10 -> 1\nsend a 0-10 -> 2\ndrain 1 -> 1:a 2:a";
     assert!(error(twice).contains("was sent twice"));
 }

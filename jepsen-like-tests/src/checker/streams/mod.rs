@@ -117,7 +117,10 @@ impl Checker for Streams {
     fn check(&self, events: &[Event]) -> Result<Findings> {
         let mut judgement = Findings::default();
         for (name, room) in &rooms(events)? {
-            ensure!(!room.drains.is_empty(), "room {name} was never drained");
+            ensure!(
+                !room.drains.is_empty(),
+                "room {name} was never drained (read in full at the end of the run)"
+            );
             check_drains(name, room, &mut judgement);
             for read in &room.reads {
                 let (begin, frames): (StreamStart, Vec<Frame>) = (read.request_value()?, read.answered()?);

@@ -108,7 +108,10 @@ impl Member {
         match reply.unwrap_or_else(|_| Ok(Reply::Unknown("the member died".to_owned())))? {
             Reply::Decided(answer) => {
                 let batch = items(&answer).with_context(|| format!("next is answered with {answer}"))?;
-                ensure!(batch.len() as u64 <= max, "more than {max} deliveries: {answer}");
+                ensure!(
+                    batch.len() as u64 <= max,
+                    "the response has more than the {max} deliveries that were requested: {answer}"
+                );
                 let value = Some(json!(own(&batch)));
                 self.client.record(Kind::Ok, DELIVER, Entry { value, ..entry });
                 Ok(batch)
@@ -162,10 +165,16 @@ impl Member {
 
 fn items(answer: &Response) -> Result<Vec<Item>> {
     let json = answer.json()?;
-    ensure!(json["lost"].is_null(), "the group has lost changes");
+    ensure!(
+        json["lost"].is_null(),
+        "the consumer group has lost changes: they expired before they were delivered"
+    );
     let mut batch = Vec::new();
     for change in json["deliveries"].as_array().context("no deliveries")? {
-        ensure!(change["event"] == "message", "the group did not ask for {change}");
+        ensure!(
+            change["event"] == "message",
+            "the consumer group subscribed only to messages, but received {change}"
+        );
         let id = change["id"].as_str().context("no id")?;
         let attempt = change["attempt"].as_u64().context("no attempt")?;
         batch.push((id.to_owned(), delivery(id, attempt, change)?));

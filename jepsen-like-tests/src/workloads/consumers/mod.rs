@@ -153,7 +153,7 @@ async fn send_bursts(mut client: Client, sent: Arc<HighestSeqs>) -> Result<()> {
                     );
                     sent.observe(room, seq);
                 }
-                Reply::Decided(answer) => bail!("a message to a public room is answered with {answer}"),
+                Reply::Decided(answer) => bail!("unexpected response to a message sent to a public room: {answer}"),
                 reply => {
                     client.record_failure(SEND, room, reply);
                     break;

@@ -112,7 +112,7 @@ impl Follower {
                 );
                 Ok(true)
             }
-            Reply::Decided(answer) => bail!("node {node} shows no overview: {answer}"),
+            Reply::Decided(answer) => bail!("node {node} gave an unexpected response to GET /v1/overview: {answer}"),
             Reply::NotApplied(error) | Reply::Unknown(error) => {
                 self.client
                     .record_failure(OVERVIEW, &self.user, Reply::NotApplied(error));

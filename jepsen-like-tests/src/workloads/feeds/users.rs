@@ -90,7 +90,7 @@ fn mentions(client: &mut Client) -> Vec<String> {
 
 fn number_in(answer: &Response, field: &str) -> Result<u64> {
     let number = answer.json()?.get(field).and_then(Value::as_u64);
-    number.ok_or_else(|| anyhow::anyhow!("no {field}: {answer}"))
+    number.ok_or_else(|| anyhow::anyhow!("the response has no numeric field {field}: {answer}"))
 }
 
 async fn read(client: &mut Client, node: u64, room: &str, me: &str, seq: u64) -> Result<()> {

@@ -117,7 +117,12 @@ impl Reader<'_> {
 
     async fn take(&mut self, mut left: u64, mut to: impl FnMut(&[u8]) -> io::Result<()>) -> Result<(), Failure> {
         let folder = self.folder;
-        let cut_short = || Failure::damaged(format!("{} ends in the middle of a file", folder.name));
+        let cut_short = || {
+            Failure::damaged(format!(
+                "the backup {} is damaged: it ends in the middle of a file",
+                folder.name
+            ))
+        };
         let piece_bytes = folder.manifest.piece_bytes.max(1);
         while left > 0 {
             let number = self.offset / piece_bytes + 1;

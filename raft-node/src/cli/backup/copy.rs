@@ -100,7 +100,10 @@ async fn copy_piece(
         sha256: expected,
     } = source.fetch(piece, UNREACHABLE_RETRY_MAX).await?;
     if sha256(&bytes) != expected {
-        return Err(Failure::damaged(format!("piece {piece} was damaged in transit")).into());
+        return Err(Failure::damaged(format!(
+            "piece {piece} of the backup's data was damaged in transit: its checksum does not match"
+        ))
+        .into());
     }
     let (stored, digest) = match &work.cipher {
         Some((cipher, _)) => {

@@ -140,7 +140,10 @@ impl BackupCreator {
                 Err(CopyError::Gone) => self.discard(&work.name, output).await,
                 Err(CopyError::Unreachable(failure)) => why = failure,
                 Err(CopyError::Failed(failure)) => {
-                    return Err(failure.with_hint(format!("{} is unfinished: repeat the command to resume", work.name)));
+                    return Err(failure.with_hint(format!(
+                        "the backup {} is unfinished: repeat the command to resume",
+                        work.name
+                    )));
                 }
             }
         }
@@ -234,7 +237,9 @@ impl BackupCreator {
             }
         };
         if let Err(failure) = discarded.await {
-            let _ = failure.with_hint(format!("{name} stays unfinished")).report(output);
+            let _ = failure
+                .with_hint(format!("the backup {name} stays unfinished and could not be removed"))
+                .report(output);
         }
     }
 
@@ -243,7 +248,7 @@ impl BackupCreator {
         let files = self.destination.files(&work.name).await?;
         if let Some(piece) = missing(&files, &pieces) {
             return Err(Failure::conflict(format!(
-                "piece {piece} of {} was removed while the backup was in progress: repeat the command",
+                "piece {piece} of the backup {} was removed while the backup was in progress: repeat the command",
                 work.name
             )));
         }

@@ -17,7 +17,7 @@ impl Destination {
     pub(super) fn parse(text: &str, output: &Output) -> Result<Self, Failure> {
         if text.trim().is_empty() || text == "file://" {
             return Err(Failure::Usage(
-                "PLACE is empty: give a directory or s3://BUCKET/PREFIX".into(),
+                "the backup location PLACE is empty: give a directory or s3://BUCKET/PREFIX".into(),
             ));
         }
         match text.split_once("://") {

@@ -170,7 +170,8 @@ impl<'a> Folder<'a> {
     /// Reads, verifies and decrypts a piece. Pieces are numbered from 1.
     pub(super) async fn piece(&self, piece: u64) -> Result<Vec<u8>, Failure> {
         let (name, expected) = (&self.name, self.expected_digest(piece));
-        let damaged = |why: &str| Failure::damaged(format!("piece {piece} of {name} {why}: use another backup"));
+        let damaged =
+            |why: &str| Failure::damaged(format!("piece {piece} of the backup {name} {why}: use another backup"));
         let path = format!("{name}/{}", piece_name(piece, expected));
         let bytes = self
             .destination

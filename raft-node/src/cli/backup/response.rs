@@ -119,7 +119,7 @@ struct Folder {
 /// Returns the page without keys that `object_store` cannot parse, such as `chat//notes.txt`. No backup has such a key.
 fn listing(text: &str) -> Result<Vec<u8>, String> {
     let page = quick_xml::de::from_str::<ListBucketResult>(text);
-    let mut page = page.map_err(|error| format!("the listing cannot be read: {error}"))?;
+    let mut page = page.map_err(|error| format!("the bucket listing cannot be read: {error}"))?;
     if page.is_truncated == "true" && page.next_continuation_token.is_empty() {
         return Err("the listing is incomplete: the store does not support ListObjectsV2".to_owned());
     }

@@ -109,7 +109,7 @@ async fn restore_data_dir(folder: &Folder<'_>, dir: &Path, output: &Output) -> R
     let files = FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
     let counted = contents::read(folder, ExtractTo::Node(&files), |_| true).await?;
     create_from_checkpoint(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
-    let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "the restored state has failed"));
+    let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "fatal error in the restored database"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;
     // Hashing reads every row and verifies the database's own checksums. This detects damage from before the backup was
     // taken.

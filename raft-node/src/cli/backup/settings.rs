@@ -84,7 +84,9 @@ impl Settings {
             };
             let refused = (0..=values.len()).rfind(takes).and_then(|count| values.get(count));
             Failure::Usage(match refused {
-                Some((name, ..)) => format!("{name}: its value cannot be used"),
+                Some((name, ..)) => {
+                    format!("{name}: the S3 client does not accept the value of this environment variable")
+                }
                 None => format!("the AWS_* variables cannot be used: {error}"),
             })
         })?;

@@ -171,7 +171,9 @@ impl HttpService for Transport {
 fn to_http_error(error: reqwest::Error) -> HttpError {
     if let Some(refusal) = tls_refusal(&error) {
         let hint = match refusal {
-            rustls::Error::InvalidCertificate(_) => "set AWS_CA_BUNDLE to a file with the authorities to trust",
+            rustls::Error::InvalidCertificate(_) => {
+                "set AWS_CA_BUNDLE to a PEM file with the certificate authorities to trust"
+            }
             _ => "check that the endpoint supports TLS",
         };
         return HttpError::new_boxed(HttpErrorKind::Unknown, format!("{refusal}; {hint}").into());

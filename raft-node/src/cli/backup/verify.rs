@@ -50,7 +50,7 @@ impl Verify {
         let expected = manifest.bytes.min(pieces * manifest.piece_bytes);
         if bytes != expected {
             return Err(Failure::damaged(format!(
-                "{} has {bytes} bytes, not {expected}",
+                "the backup {} has {bytes} bytes, not {expected} as its manifest says",
                 folder.name
             )));
         }

@@ -61,7 +61,8 @@ pub(super) fn create(dir: &Path) -> anyhow::Result<()> {
 pub(super) fn add(dir: &Path) -> anyhow::Result<()> {
     ensure!(
         !dir.join("ca-old.crt").exists(),
-        "the authority in {} is already being replaced: continue with --renew, then --retire-authority",
+        "the certificate authority in {} is already being replaced: continue with --renew, then \
+         --retire-authority",
         dir.display()
     );
     let old = read(&dir.join("ca.crt"))?;
@@ -81,7 +82,7 @@ pub(super) fn add(dir: &Path) -> anyhow::Result<()> {
 pub(super) fn retire(dir: &Path) -> anyhow::Result<()> {
     ensure!(
         dir.join("ca-old.crt").exists(),
-        "there is no old authority in {}: run --add-authority first",
+        "there is no old authority (CA) to retire in {}: run --add-authority first",
         dir.display()
     );
     let authority = Authority::open(dir)?;
@@ -138,7 +139,8 @@ impl Authority {
                 cert_file.display()
             );
         };
-        let key = KeyPair::try_from(&der).map_err(|_| anyhow!("{}: this key cannot sign", key_file.display()))?;
+        let key = KeyPair::try_from(&der)
+            .map_err(|_| anyhow!("{}: this key cannot sign certificates", key_file.display()))?;
         let issuer = Issuer::from_ca_cert_der(&own.cert[0], key);
         Ok(Self {
             issuer: issuer.with_context(|| format!("{} is not a CA certificate", cert_file.display()))?,

@@ -62,7 +62,9 @@ impl Snapshot {
             said.iter().map(row).collect()
         });
         match said.iter().find_map(|said| Some((said.node, said.error.as_ref()?))) {
-            Some((node, error)) => Err(Failure::unavailable(format!("node {node}: {error}"))),
+            Some((node, error)) => Err(Failure::unavailable(format!(
+                "failed to start a snapshot on node {node}: {error}"
+            ))),
             None => printed,
         }
     }

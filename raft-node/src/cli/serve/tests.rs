@@ -258,7 +258,7 @@ fn slips_are_named() {
     without_directory.node.data_dir = None;
     assert_eq!(
         said(without_directory),
-        "data-dir is missing: give --data-dir, QUORATE_DATA_DIR, or data_dir in the file"
+        "data-dir is missing: give --data-dir, QUORATE_DATA_DIR, or data_dir in the configuration file"
     );
     assert!(said(line(&["--id", "2"]).or(file())).contains("this node's id, 2"));
     assert!(said(line(&["--heartbeat-interval-ms", "200"]).or(file())).contains("3 times"));

@@ -224,7 +224,7 @@ fn required<T>(value: Option<T>, name: &str) -> Result<T, InvalidConfig> {
     value.ok_or_else(|| {
         let upper = name.to_uppercase().replace('-', "_");
         InvalidConfig(format!(
-            "{name} is missing: give --{name}, QUORATE_{upper}, or {} in the file",
+            "{name} is missing: give --{name}, QUORATE_{upper}, or {} in the configuration file",
             upper.to_lowercase()
         ))
     })

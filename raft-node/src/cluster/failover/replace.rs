@@ -179,7 +179,11 @@ impl<S: StateStore> NodeCore<S> {
         match self.pool.call(id, Purpose::Control, request, within).await {
             Ok(Reply::LostLeader(answer)) => Some(answer),
             Ok(other) => {
-                tracing::warn!(peer = id, ?other, "an unexpected reply");
+                tracing::warn!(
+                    peer = id,
+                    ?other,
+                    "a voter sent an unexpected reply when asked whether it has lost contact with the leader"
+                );
                 None
             }
             Err(error) => {

@@ -193,7 +193,11 @@ impl<S: StateStore> NodeCore<S> {
         }
         let status = match connection.call(Request::Status, DIAL_TIMEOUT).await {
             Ok(Reply::Status(status)) => status,
-            Ok(other) => return Err(ContactError::Retryable(format!("unexpected reply {other:?}"))),
+            Ok(other) => {
+                return Err(ContactError::Retryable(format!(
+                    "unexpected reply {other:?} from the new node"
+                )));
+            }
             Err(error) => return Err(ContactError::Retryable(error.to_string())),
         };
         // The cluster version cannot rise in the meantime, because this change holds the membership lock.

@@ -73,7 +73,7 @@ impl ClosableLink {
             Err(TryRecvError::Empty) => Ok(Pin::new(&mut self.link)),
             _ => Err(io::Error::new(
                 io::ErrorKind::ConnectionAborted,
-                "the authority of the peer's certificate is no longer trusted",
+                "the authority (CA) that issued the peer's certificate is no longer trusted",
             )),
         }
     }

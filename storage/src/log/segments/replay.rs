@@ -170,7 +170,7 @@ impl<'a> Log<'a> {
             return Ok(Err("its beginning is damaged".to_owned()));
         };
         if begin.group != self.group {
-            return Ok(Err(format!("it belongs to group {}", begin.group)));
+            return Ok(Err(format!("it belongs to another Raft group, group {}", begin.group)));
         }
         if is_first {
             self.begin(&begin);
@@ -226,7 +226,10 @@ impl<'a> Log<'a> {
                 if self.first == self.next {
                     self.first = index;
                 } else if index != self.next {
-                    return Err(format!("entry {index} follows entry {}", self.next - 1));
+                    return Err(format!(
+                        "entry {index} follows entry {}, but entries must be consecutive",
+                        self.next - 1
+                    ));
                 }
                 self.next = index + 1;
                 self.state.last = Some(entry.id);

@@ -178,7 +178,11 @@ impl TypedQuery for GetData {
         let keys = read.require(at::DataKeys { user })?.keys;
         let known = keys.into_iter().find(|known| known.key == *key);
         let rev = known
-            .ok_or_else(|| Fatal::Corrupt(format!("data of user {user} has no key")))?
+            .ok_or_else(|| {
+                Fatal::Corrupt(format!(
+                    "a stored value of user {user} is missing from that user's list of keys"
+                ))
+            })?
             .rev;
         Ok(Data { value, rev })
     }

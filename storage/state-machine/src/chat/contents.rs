@@ -104,7 +104,7 @@ impl fmt::Display for Digest {
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not 64 lower-case hex digits")]
+#[error("expected a SHA-256 digest of 64 lower-case hex digits")]
 pub struct InvalidDigest;
 
 impl FromStr for Digest {

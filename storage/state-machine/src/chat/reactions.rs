@@ -95,7 +95,11 @@ impl Rules for React {
         let place = counts.keys.iter().position(|(key, _)| is_same(key, &self.key));
         let (key, count) = if let Some(is_mine) = is_mine {
             mine.keys.remove(is_mine);
-            let place = place.ok_or_else(|| Fatal::Corrupt(format!("a reaction to message {seq} is not counted")))?;
+            let place = place.ok_or_else(|| {
+                Fatal::Corrupt(format!(
+                    "a reaction to message {seq} is missing from the message's reaction counts"
+                ))
+            })?;
             counts.keys[place].1 -= 1;
             match counts.keys[place].1 {
                 0 => counts.keys.remove(place),

@@ -96,7 +96,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     /// Reads a row that must exist because another row refers to it. A missing row means that the state is corrupt.
     pub(crate) fn require<'k, K: RowKey<'k>>(&self, key: K) -> Result<K::Row, Fatal> {
         self.row(key)?
-            .ok_or_else(|| Fatal::Corrupt(format!("{key:?} is missing")))
+            .ok_or_else(|| Fatal::Corrupt(format!("the database row {key:?} is missing")))
     }
 
     pub(crate) fn system(&self) -> Result<SystemRow, Fatal> {

@@ -607,7 +607,10 @@ impl Refusal {
                 format!("the service \"{service}\" has no instance \"{instance}\"")
             }
             Refusal::TooManyInstances { instances_max, all_max } => {
-                format!("a service has at most {instances_max} instances, and all services together {all_max}")
+                format!(
+                    "a service can have at most {instances_max} instances, and all services together at most \
+                 {all_max}"
+                )
             }
             Refusal::NoCandidate { election, id } => format!("the election \"{election}\" has no candidate \"{id}\""),
             Refusal::CandidateOfAnother { election, id } => {
@@ -617,7 +620,10 @@ impl Refusal {
                 candidates_max,
                 all_max,
             } => {
-                format!("an election has at most {candidates_max} candidates, and all elections together {all_max}")
+                format!(
+                    "an election can have at most {candidates_max} candidates, and all elections together at most \
+                 {all_max}"
+                )
             }
             Refusal::LockBroken { lock, by, reason } => format!("the lock \"{lock}\" was broken by \"{by}\": {reason}"),
             Refusal::InOperation {

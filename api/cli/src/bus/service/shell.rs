@@ -19,7 +19,7 @@ pub(super) async fn run(line: &str, within: Duration, quiet: bool) -> Result<(),
         Ok(Ok(status)) if status.success() => Ok(()),
         Ok(Ok(status)) => Err(status.to_string()),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("it did not finish within {} ms", within.as_millis())),
+        Err(_) => Err(format!("the command did not finish within {} ms", within.as_millis())),
     }
 }
 

@@ -197,7 +197,11 @@ impl Watch {
     async fn reload(&self, due: &mut bool) -> Result<(), Failure> {
         if let Some(line) = self.reload.as_ref().filter(|_| *due) {
             let reloaded = shell::run(line, RELOAD_TIMEOUT, false).await;
-            reloaded.map_err(|why| Failure::Local(anyhow::anyhow!("the reload failed: {why}")))?;
+            reloaded.map_err(|why| {
+                Failure::Local(anyhow::anyhow!(
+                    "the reload failed (the command given with --reload): {why}"
+                ))
+            })?;
         }
         *due = false;
         Ok(())

@@ -79,7 +79,7 @@ impl QueueRefusal {
             }
             Self::NoLetter { position } => format!("no failed or recently delivered change has position {position}"),
             Self::WindowFull { pending_max } => {
-                format!("{pending_max} deliveries are pending: try again when some are done")
+                format!("too many deliveries are pending (the limit is {pending_max}): try again when some are done")
             }
             Self::NotTheRunner => "only the current leader can send hook deliveries".to_owned(),
             Self::OwnersOnly { room } => {

@@ -46,7 +46,7 @@ impl Rules for KeepPushKey {
 
     fn check(&mut self) -> Result<(), Rejection> {
         if !(1..=KEY_BYTES_MAX).contains(&self.key.0.len()) {
-            let detail = format!("the key must have 1 to {KEY_BYTES_MAX} bytes");
+            let detail = format!("the key for push notifications must have 1 to {KEY_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         Ok(())
