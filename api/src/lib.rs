@@ -36,8 +36,8 @@ pub use quorate_service::auth::token::{ROOT_TOKEN_CHARS_MIN, RootToken};
 pub use quorate_service::config::{ApiConfig, Limits};
 pub use quorate_service::replica::{Replica, SharedReplica};
 
-/// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that
-/// case, so this would otherwise fail to compile.
+/// Checks at compile time that the deliberate bugs that tests can switch on are absent unless this crate's `testing`
+/// feature is enabled. If a dependency enables them, `is_planted` is not `const`, and this assertion fails to compile.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

@@ -1,4 +1,5 @@
-//! The paths and names that a release has published and that have changed since. New code does not use them.
+//! Re-exports items under the module paths and names that they had in an earlier release, for compatibility. New code
+//! does not use them.
 
 #[doc(hidden)]
 pub use quorate_service::names::invisible as unseen;

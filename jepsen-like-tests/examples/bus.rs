@@ -35,7 +35,8 @@ const IN_FLIGHT_MAX: usize = 256;
 const GROUP: &str = "/v1/consumers/measured";
 const HOOK: &str = "/v1/hooks/measured";
 
-/// Each setup's title, whether it has a group, and whether it has a hook. The first setup is the baseline.
+/// Each setup's title, whether a consumer group reads the messages, and whether a web hook receives them. The first
+/// setup is the baseline.
 const SETUPS: [(&str, bool, bool); 4] = [
     ("nobody", false, false),
     ("a group", true, false),
@@ -58,7 +59,8 @@ struct Figures {
     p99_ms: f64,
     /// The CPU time of all three nodes together.
     cpu_ms_a_second: f64,
-    /// How many messages the slower of group and hook was behind when the last send was acknowledged.
+    /// The number of messages that the consumer group or the hook, whichever was slower, had not yet received when the
+    /// last send was acknowledged.
     behind: f64,
 }
 
@@ -127,7 +129,7 @@ impl Bench {
     }
 
     async fn round(&self, group: bool, hook: bool) -> Result<Figures> {
-        // The path of each group or hook, and the number of messages that it has received.
+        // The API path of each consumer group or hook, and the number of messages that it has received.
         let mut followers = Vec::new();
         let mut member = JoinSet::new();
         if group {

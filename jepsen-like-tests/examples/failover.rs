@@ -34,11 +34,12 @@ const WRITERS: usize = 8;
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 /// The delay after every node has failed once. The cluster then has no leader, so retrying faster would not help.
 const BACK_OFF: Duration = Duration::from_millis(5);
-/// How long the load runs undisturbed before each fault. Also the unit of the wait after it.
+/// How long the load runs undisturbed before each fault. The waits after a fault are multiples of this time.
 const CALM: Duration = Duration::from_millis(700);
 /// The time-out for writes to be acknowledged again after a fault.
 const RECOVER_WITHIN: Duration = Duration::from_secs(20);
-/// The interval between resets. It is long enough for all connections to be re-established.
+/// The interval between two resets of the leader's connections. It is long enough for all connections to be
+/// re-established.
 const RESET_EVERY: Duration = Duration::from_millis(20);
 const CAUSES: [&str; 3] = ["failover", "transfer", "timeout"];
 
@@ -254,10 +255,10 @@ impl Writers {
         Ok(Self { shared, tasks })
     }
 
-    /// Waits until writes have resumed after `at`, and returns the longest gap since then.
+    /// Waits until writes have resumed after `at`, and returns the longest time without an acknowledgement since `at`.
     async fn gap_around(&self, at: Instant) -> Result<Duration> {
-        // Writes in flight may still be acknowledged before the gap starts. So the gap is certainly over only when
-        // writes have succeeded for a while.
+        // Writes in flight may still be acknowledged before the outage starts. So the outage is certainly over only
+        // when writes have succeeded for a while.
         tokio::time::sleep(3 * CALM).await;
         eventually("writes are acknowledged again", RECOVER_WITHIN, async || {
             let lately = Instant::now() - CALM;

@@ -31,7 +31,7 @@ const REQUESTS: usize = 200;
 const BATCH: usize = 1000;
 /// How long users read and send.
 const READING: Duration = Duration::from_secs(60);
-/// The interval between two receipts of one reader.
+/// The interval between two read receipts of one reader.
 const READS_EVERY: Duration = Duration::from_secs(5);
 const SENDERS: usize = 4;
 /// The time-out for retention to delete the messages. It is longer than the interval of the leader's checks.

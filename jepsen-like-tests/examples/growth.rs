@@ -121,8 +121,9 @@ impl Store {
 
 type Request = fn(&Store, usize) -> Call;
 
-/// Each kind of request: its title, its builder, and its first request number. The number chooses the rooms. If there
-/// are enough rooms, a kind with a new first number reads rooms that were not touched since they were filled.
+/// Each kind of request: its title, the function that builds it, and the number of its first request. A request's
+/// number selects its room. So with enough rooms, a kind that starts at an unused number reads rooms that were not
+/// accessed since they were filled.
 const KINDS: [(&str, Request, usize); 5] = [
     ("send", send_to_room, 0),
     ("last page", last_page, REQUESTS),

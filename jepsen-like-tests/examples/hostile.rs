@@ -18,7 +18,7 @@ use quorate_torture::http::Call;
 use serde_json::json;
 
 const WITHIN: Duration = Duration::from_secs(60);
-/// How long to measure without a crowd.
+/// How long to measure without any hostile clients.
 const CALM: Duration = Duration::from_secs(10);
 /// The delay before memory is measured after an attack. A node releases freed memory every five seconds.
 const SETTLE: Duration = Duration::from_secs(8);

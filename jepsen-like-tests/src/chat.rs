@@ -16,7 +16,7 @@ use crate::history::{DRAIN, Entry, History, Kind, Process, READ, SEND};
 use crate::http::{Call, NoResponse, Response, encoded};
 use crate::wait::eventually;
 
-/// The page size of a read under load. Drains use `DRAIN_PAGE`, the API's maximum.
+/// The number of messages per read under load. The final reads of whole rooms use `DRAIN_PAGE`, the API's maximum.
 const PAGE: u64 = 20;
 const DRAIN_PAGE: u64 = 500;
 /// The time-out for a node to catch up and serve the final reads after the faults.
@@ -31,7 +31,7 @@ pub struct Chat {
     /// A counter that makes every text unique.
     texts: AtomicU64,
     acknowledged: AtomicU64,
-    /// The time of each acknowledgement, for computing the longest gap. Locked only briefly.
+    /// The time of each acknowledgement, for computing the longest time without one. The mutex is held only briefly.
     acknowledged_at: Mutex<Vec<Instant>>,
     reads: AtomicU64,
 }

@@ -16,16 +16,17 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The `f` of sending a message. `key` is the room, `value` the text, and `seq` the seq that the message got.
+/// The operation name (`Event::f`) for sending a message. `key` is the room, `value` is the text, and `seq` is the
+/// sequence number that the message got.
 pub const SEND: &str = "send";
-/// The `f` of a linearizable read of a room. `value` is the page, `[[seq, text], …]`, and `seq` is the room's last seq
-/// according to the response.
+/// The operation name (`Event::f`) for a linearizable read of a room. `value` is the page of messages, `[[seq, text],
+/// …]`, and `seq` is the room's last sequence number according to the response.
 pub const READ: &str = "read";
-/// The `f` of sending several messages atomically in one request. `value` holds the texts in the invocation and the
-/// seqs in the completion. `seq` is the first of those seqs.
+/// The operation name (`Event::f`) for sending several messages atomically in one request. `value` holds the texts in
+/// the invocation, and their sequence numbers in the completion. `seq` is the first of those numbers.
 pub const BATCH: &str = "batch";
-/// The `f` of reading a whole room from one node at the end of a run. `value` is as for a read, or `{"same_as": NODE,
-/// "hash": HEX}` if an earlier node had the same content.
+/// The operation name (`Event::f`) for reading a whole room from one node at the end of a run. `value` is as for a
+/// read, or `{"same_as": NODE, "hash": HEX}` if an earlier node had the same content.
 pub const DRAIN: &str = "drain";
 
 /// The source of an event: a numbered client, or the nemesis, which injects the faults.
@@ -123,7 +124,7 @@ pub fn is_drain(f: &str) -> bool {
 }
 
 /// Returns whether `f` names an operation that writes to the cluster. Reads are recognised by the suffix of their name.
-/// `fence.` operations do not count, because the fence is a resource outside the cluster.
+/// `fence.` operations do not count, because they write to a simulated resource outside the cluster.
 pub fn is_write(f: &str) -> bool {
     const READ_SUFFIXES: [&str; 11] = [
         "read", "drain", "get", "list", "look", "stream", "deliver", "watch", "sync", "resume", "process",
@@ -216,7 +217,7 @@ impl History {
         self.written.lock().expect("no holder of this lock panics").next
     }
 
-    /// Returns the number of operations completed so far, excluding drains.
+    /// Returns the number of operations completed so far, excluding the final reads at the end of a run.
     pub fn ended(&self) -> OperationCounts {
         self.written.lock().expect("no holder of this lock panics").ended
     }

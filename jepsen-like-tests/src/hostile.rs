@@ -29,7 +29,7 @@ pub struct ClientCounts {
 pub struct ClosedConnections {
     pub silent: usize,
     pub slow_headers: usize,
-    /// The slow bodies that got a 408 response before the connection was closed.
+    /// The number of requests with a slowly sent body that got a 408 response before the connection was closed.
     pub slow_bodies: usize,
     pub floods: usize,
 }
@@ -160,14 +160,14 @@ async fn flood(node: SocketAddr, cut: &AtomicUsize) {
     }
 }
 
-// RFC 9113, section 6.
+// The HTTP/2 frame types (RFC 9113, section 6).
 const HEADERS: u8 = 1;
 const RST_STREAM: u8 = 3;
 const SETTINGS: u8 = 4;
 const PING: u8 = 6;
 const END_HEADERS_AND_STREAM: u8 = 4 | 1;
 const CANCEL: [u8; 4] = [0, 0, 0, 8];
-/// HPACK: GET, http, and the path as a literal of 9 bytes.
+/// The HPACK-encoded headers of a request: the method `GET`, the scheme `http`, and the path as a literal of 9 bytes.
 const GET_USERS: &[u8] = b"\x82\x86\x04\x09/v1/users";
 
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {

@@ -89,7 +89,7 @@ impl Call {
         self.header("Idempotency-Key", key)
     }
 
-    /// Requires the response to reflect at least this position.
+    /// Requires the response to reflect at least this position, which is a point in the store's history of changes.
     pub fn min_position(self, position: &str) -> Self {
         self.header("X-Quorate-Min-Position", position)
     }

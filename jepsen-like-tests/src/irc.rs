@@ -67,8 +67,9 @@ fn two_digits(digits: &str, below: u32) -> Option<u32> {
     digits.parse().ok().filter(|number| whole && *number < below)
 }
 
-/// Returns each line's time, if it has one, in minutes since the midnight before the first line. A timestamp that goes
-/// back by at most twelve hours is taken to have passed noon, and one that goes back further to have passed midnight.
+/// Returns each line's time, if it has one, in minutes since the midnight before the first line. If a timestamp is at
+/// most twelve hours lower than the previous one, a 12-hour clock is assumed to have wrapped around. If it is lower
+/// still, a 24-hour clock is assumed to have passed midnight.
 pub fn minutes(lines: &[Line]) -> Vec<Option<u32>> {
     let (mut passed, mut before) = (0, None);
     let mut of = |line: &Line| {

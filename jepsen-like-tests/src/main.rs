@@ -43,11 +43,12 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Start a cluster, run clients while injecting faults, heal it, and check the history
+    /// Start a cluster, run clients while injecting faults, undo the faults, and check the recorded history of requests
+    /// and responses
     Run(RunArgs),
-    /// Check a previously recorded history
+    /// Check the history of requests and responses that an earlier run recorded
     Check(CheckArgs),
-    /// Convert a history for other checkers (docs/TESTING.md, "Histories")
+    /// Convert a run's history.jsonl to the input format of an external checker (see "Histories" in docs/TESTING.md)
     Export(ExportArgs),
     /// List the available workloads, faults and checkers
     List(ListArgs),
@@ -58,13 +59,14 @@ struct RunArgs {
     /// Number of nodes in the cluster: 3 or 5
     #[arg(long, default_value = "3", value_parser = nodes)]
     nodes: u64,
-    /// Workloads, separated by commas, or `all`; `torture list` shows them
+    /// The workloads (kinds of client activity) to run, separated by commas, or `all`; `torture list` shows them
     #[arg(long, value_delimiter = ',', default_value = ALL)]
     workload: Vec<String>,
-    /// Kinds of faults, separated by commas, or `all`, or `none`; `torture list` shows them
+    /// The kinds of faults to inject, separated by commas, or `all`, or `none`; `torture list` shows them
     #[arg(long, value_delimiter = ',', default_value = ALL)]
     nemesis: Vec<String>,
-    /// How long the clients run. Healing, the final reads and checking take additional time
+    /// How long the clients run. Undoing the faults, reading the final state and checking the results take additional
+    /// time
     #[arg(long, default_value_t = SECONDS, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
     /// Seed that decides which faults occur and what clients send; random by default
@@ -73,7 +75,8 @@ struct RunArgs {
     /// Number of clients in each of the workloads append, sends and batches; the other workloads have a fixed number
     #[arg(long, default_value_t = CLIENTS, value_parser = clap::value_parser!(u64).range(1..))]
     clients: u64,
-    /// Maximum number of simultaneous faults. Rounds of overlapping faults alternate with rounds of single faults
+    /// Maximum number of faults that are active at the same time. The run alternates between periods with overlapping
+    /// faults and periods with one fault at a time
     #[arg(long, default_value_t = FAULTS_AT_ONCE)]
     faults_at_once: usize,
     /// Average time between two faults
@@ -104,7 +107,7 @@ fn nodes(text: &str) -> Result<u64, String> {
 struct CheckArgs {
     /// The history.jsonl file of a run
     history: PathBuf,
-    /// Checkers, separated by commas; by default all of them
+    /// The checkers to run on the history, separated by commas; by default all of them. `torture list` shows them
     #[arg(long, value_delimiter = ',', default_value = ALL)]
     checker: Vec<String>,
 }
@@ -189,7 +192,8 @@ fn run_command(args: RunArgs) -> Result<u8> {
     if workloads.is_empty() {
         bail!(Usage("a run without a workload has nothing to check".to_owned()));
     }
-    // Isolation re-executes this process, so do it before starting threads or creating files.
+    // Entering separate namespaces re-executes this process, so it must happen before any thread is started or any file
+    // is created.
     let isolation = if faults.is_empty() { None } else { isolate() };
     let out = folder(args.out, seed)?;
     let settings = Settings {
@@ -326,7 +330,8 @@ fn chosen<T>(names: &[String], all: Vec<T>, name_of: impl Fn(&T) -> &'static str
         .collect())
 }
 
-/// Returns the selected workloads. Control workloads must be named explicitly: `all` does not include them.
+/// Returns the selected workloads. `all` does not include the control workloads, which are meant to fail; they must be
+/// named explicitly.
 fn chosen_workloads(names: &[String]) -> Result<Vec<Box<dyn Workload>>> {
     let mut known = workloads::all();
     if names != [ALL] {

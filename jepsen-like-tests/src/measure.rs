@@ -15,7 +15,7 @@ use crate::http::Call;
 use crate::wait::eventually;
 
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
-/// The maximum size of the Raft log after a requested snapshot.
+/// The number of bytes that the Raft log may still hold after a requested snapshot has purged it.
 const KEPT_BYTES: f64 = 17e6;
 
 /// Waits until every node has applied what the leader has.

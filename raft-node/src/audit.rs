@@ -1,11 +1,12 @@
-//! Writes the audit log (see `quorate_state_machine::feeds::audit`) to a file or to standard output, one JSON object per line.
+//! Writes the audit log (see `quorate_state_machine::feeds::audit`) to a file or to standard output, one JSON object
+//! per line.
 //!
-//! The records are stored in the state, so a node reads them at its own pace. If the output blocks, because a disk is
-//! full or nothing reads it, the records stay in the state for as long as the journal is kept. No other work is
-//! delayed.
+//! The records are stored in the replicated state, so a node reads them at its own pace. If the output blocks, because
+//! a disk is full or nothing reads it, the records stay in the state for as long as the journal of changes is kept. No
+//! other work is delayed.
 //!
-//! The node's cursor is also stored in the state. After a crash it may be a few seconds old, so output to a file
-//! resumes after the file's last line.
+//! The node's cursor, which says how far it has written, is also stored in the state. After a crash it may be a few
+//! seconds old, so output to a file resumes after the file's last line.
 
 mod line;
 pub(crate) mod output;
@@ -30,15 +31,19 @@ use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The number of records per read, about 100 kB.
 const RECORDS_PER_READ: usize = 256;
-/// The delay between a journal change and the next read. A busy store has many changes, and few of them are audited.
+/// The delay between a change to the store and the next read of audit records. A busy store has many changes, and few
+/// of them are audited.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How often the cursor is saved while records are being written. Each save costs a log entry.
+/// How often the cursor (the position up to which the audit log is written) is saved while records are being written.
+/// Each save costs a Raft log entry.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
-/// How often the cursor is saved otherwise, so that the journal is not trimmed past it.
+/// How often the cursor is saved while no audit records are being written. Without these saves, the journal of changes
+/// would be trimmed past the saved cursor.
 const IDLE_SAVE_INTERVAL: Duration = Duration::from_secs(600);
 const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// A new cluster normally finishes its version upgrade within this time.
+/// How long to wait for a cluster version that supports the audit log before logging a warning. A new cluster normally
+/// reaches that version within this time.
 const VERSION_UPGRADE_WAIT: Duration = Duration::from_secs(10);
 /// How long shutdown waits for the output.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(2);

@@ -33,7 +33,8 @@ pub const LOG_BYTES_MAX: u64 = 512 << 20;
 const LOG_BYTES_MIN: u64 = 1 << 20;
 /// The default maximum age of log entries, in seconds: one day.
 pub const LOG_AGE_MAX_S: u64 = 24 * 3600;
-/// The default retention of the journal, in seconds: one week. A reader of the journal may be away for this long.
+/// The default retention of the journal of changes, in seconds: one week. A client that follows the changes can be
+/// disconnected for this long and still resume.
 pub const JOURNAL_AGE_MAX_S: u64 = 7 * 24 * 3600;
 /// The default maximum number of changes in the journal. That is about 2 GB if each change has its own log entry.
 pub const JOURNAL_CHANGES_MAX: u64 = 100_000_000;
@@ -72,9 +73,10 @@ pub struct Config {
     /// The maximum log size. At this size, or up to an eighth below it, a snapshot is taken and the log is cut.
     pub log_bytes_max: u64,
     pub log_age_max_s: u64,
-    /// How long the journal keeps changes, in seconds of the replicated clock.
+    /// How long the journal (the stored list of recent changes that clients follow) keeps a change, in seconds of the
+    /// replicated clock.
     pub journal_age_max_s: u64,
-    /// The maximum number of changes in the journal.
+    /// The maximum number of changes in the journal (the stored list of recent changes that clients follow).
     pub journal_changes_max: u64,
     /// The free disk space below which writes are refused, in bytes.
     pub disk_free_min: u64,
@@ -103,7 +105,7 @@ pub struct Config {
     /// Whether accounts are enforced, root's token, and how long sessions last.
     pub accounts: Accounts,
     pub tls: Tls,
-    /// The destination of the audit log, if any.
+    /// Where the audit log is written, or `None` if there is no audit log.
     pub audit: Option<Target>,
 }
 
@@ -456,7 +458,8 @@ mod tests {
         }
     }
 
-    /// Returns the error of `check` for the default configuration with one change, or "fine".
+    /// Applies `change` to the default configuration and runs `check`. Returns the error message, or "fine" if there is
+    /// none.
     fn said(change: impl FnOnce(&mut Config)) -> String {
         let mut config = config();
         change(&mut config);

@@ -22,7 +22,8 @@ use crate::node::NodeCore;
 /// How often free space is checked. At its top rate of about 200 MB/s a node writes 100 MB in this time, which is less
 /// than the default low-water mark.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// Writes resume when free space reaches five quarters of the low-water mark. The margin prevents flapping.
+/// Writes resume when free space reaches 5/4 of the low-water mark (the free space below which writes are refused). The
+/// margin keeps the node from switching back and forth.
 const RESUME_QUARTERS: u64 = 5;
 /// While the disk is nearly full, a snapshot is taken and deleted data is compacted this often.
 const RECLAIM_INTERVAL: Duration = Duration::from_secs(5);
@@ -42,7 +43,8 @@ pub type FreeBytes = Arc<dyn Fn() -> io::Result<u64> + Send + Sync>;
 /// A function that returns the age of the oldest unsynced log write, if there is one.
 pub type OldestUnsynced = Arc<dyn Fn() -> Option<Duration> + Send + Sync>;
 
-/// Keeps the disk guard up to date with this node's free space. `min` is the low-water mark in bytes.
+/// Periodically measures this node's free disk space, and updates the `DiskGuard` that decides whether to refuse
+/// writes. `min` is the free space, in bytes, below which writes are refused.
 pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: FreeBytes, min: u64) {
     let mut ticks = tokio::time::interval(SPACE_CHECK_INTERVAL);
     let mut made_room = None::<Instant>;
@@ -61,7 +63,8 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
                         "the disk is nearly full: writes are refused until more space is free"
                     );
                 }
-                // Repeat this, because data deleted in the meantime frees its space only at the next compaction.
+                // Keep requesting compactions while space is low, because data that was deleted since the last
+                // compaction frees its space only at the next one.
                 if is_low && made_room.is_none_or(|at| at.elapsed() >= RECLAIM_INTERVAL) {
                     made_room = Some(Instant::now());
                     core.compaction.make_room();

@@ -61,7 +61,8 @@ use crate::raft::watchers::Watchers;
 
 /// The delay between a request's attempts while there is no leader or the leader is unreachable.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
-/// Subtracted from the time-out of a forwarded write, so that the leader's reply arrives before this node gives up.
+/// This margin is subtracted from the time-out of a forwarded write, so that the leader's reply arrives before this
+/// node gives up.
 const FORWARD_MARGIN: Duration = Duration::from_millis(20);
 /// How long to wait for the old leader's reply after a leader change. A leader that handed over replies as soon as the
 /// new leader has committed the write. A leader that was replaced because it hangs does not reply.
@@ -84,7 +85,7 @@ pub struct NodeCore<S: StateStore> {
     pub state: S,
     pub pool: Arc<Pool>,
     pub applied: watch::Receiver<AppliedState>,
-    /// The last log id when this process started.
+    /// The id of the last entry that the Raft log had when this process started.
     pub tail: Option<LogId>,
     /// The time of the next expiry. It is separate from `applied` because it changes less often.
     pub next_expiry: watch::Receiver<Option<u64>>,
@@ -112,7 +113,7 @@ pub struct NodeCore<S: StateStore> {
     /// The cluster versions that this build supports.
     pub versions: Supported,
     pub clock: Clock,
-    /// The id of this run of the process. It changes at every restart.
+    /// The id of this process. It changes at every restart.
     pub run: RunId,
     /// The TLS settings, used here to verify other nodes at their client URLs.
     pub tls: Tls,
@@ -308,7 +309,8 @@ impl<S: StateStore> NodeCore<S> {
             .map_err(|error| error.to_string())?;
         let log_id = to_stored_log_id(*read.log_id());
         let since = Sent {
-            // The read's log id always belongs to the leader's own term.
+            // The log id that openraft returns for a read is always from the leader's current term, so it gives the
+            // term in which followers must have answered.
             term: log_id.term,
             at: began,
         };
@@ -380,11 +382,11 @@ impl<S: StateStore> NodeCore<S> {
         self.wait_applied(index, None, deadline).await
     }
 
-    /// Returns whether this node's state is at least as new as any state that it served before this start.
+    /// Returns whether this node's state is at least as new as any state that it served before it restarted.
     ///
-    /// Every entry that it had applied was in its log and committed, so every later leader has that entry too. The
-    /// state therefore includes all those entries once it has applied the old end of the log, or an entry of a newer
-    /// term.
+    /// Every entry that the node had applied was in its log and was committed, so every later leader has that entry
+    /// too. The state therefore includes all those entries once it has applied the entry that ended the log at startup
+    /// (`tail`), or an entry of a newer term.
     pub(crate) fn has_recovered(&self, now: &AppliedState) -> bool {
         now.log_id >= self.tail
     }

@@ -157,7 +157,8 @@ pub mod whispers {
     pub use crate::peers::gossip::{Gossip as Whispers, *};
 }
 
-// The old names in modules that kept their paths. Each of those modules re-exports its own.
+// The names that earlier releases used in modules that still have the same path. Each of those modules re-exports its
+// own old names from here.
 
 pub(crate) mod peers_names {
     #[doc(hidden)]
@@ -215,7 +216,8 @@ pub(crate) mod tasks_names {
     };
 }
 
-// The old methods, which have a fixed time-out.
+// The methods of earlier releases, which have a fixed time-out. They are kept so that programs which use them still
+// compile.
 
 impl read_index::ReadIndex {
     #[doc(hidden)]

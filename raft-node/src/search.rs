@@ -38,7 +38,8 @@ pub(crate) fn start<S: StateStore>(
     }
     // The index is tied to the store id. A store never changes its cluster, so that id identifies the cluster too.
     let mut options = Options::new(dir, node_dir.identity().store_id);
-    // Keep the index well within the journal's retention: if it falls behind the journal's start, it must be rebuilt.
+    // Let the index lag by at most a quarter of what the journal of recent changes keeps. If changes leave the journal
+    // before they are indexed, the index must be rebuilt.
     options.behind_max = options
         .behind_max
         .min(Duration::from_secs(config.journal_age_max_s) / 4);

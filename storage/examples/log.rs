@@ -18,7 +18,8 @@ fn main() {
     println!("format  bytes  mean µs  p50  p99  p99.9  CPU µs");
     for (format, format_1) in [("1", true), ("2", false)] {
         for bytes in [300, 20_000] {
-            // Each run gets its own parent directory, because the log writes its mark file next to itself.
+            // Each measurement gets its own parent directory, because the log writes a file next to its own directory
+            // (`log.mark`, which records how far it is synced).
             let dir = Path::new(&dir).join(format!("format-{format}-{bytes}"));
             let options = LogOptions {
                 format_1,

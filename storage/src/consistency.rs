@@ -111,7 +111,8 @@ mod tests {
             said(None, Some(8), Some(9), None),
             said(None, None, Some(9), None),
             said(Some(3), Some(8), Some(9), Some(4)),
-            // A vote is saved before any snapshot is accepted.
+            // The state came from a snapshot, but the log has no vote. That means lost data, because a node saves a
+            // vote before it accepts any snapshot.
             said(None, None, Some(9), Some(9)),
         ] {
             assert!(error.contains("/log has lost acknowledged data"), "{error}");

@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn recycled_frames_are_found_in_every_block() {
-        // Ends 3 bytes before the end of the block, which leaves no space for another header.
+        // These two frames end 3 bytes before the end of the block, which leaves no space for another header.
         let first = [frame(1, 100), frame(2, BLOCK_BYTES - 2 * HEADER_BYTES - 103)].concat();
         assert_eq!(first.len(), BLOCK_BYTES - 3);
         let bytes = [first, vec![5; 3], frame(4, 9), frame(1, 0)].concat();

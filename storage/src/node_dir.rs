@@ -77,8 +77,8 @@ impl NodeDir {
                     from,
                 });
             }
-            // A seed (restored or recovered data for a new cluster) belongs to no node yet. The first node that starts
-            // with it becomes its owner.
+            // The directory holds restored or recovered data for a new cluster, and belongs to no node yet. The first
+            // node that starts with it becomes its owner.
             Some(identity) if identity.node_id == NO_OWNER => {
                 let taken = Identity { node_id, ..identity };
                 save_identity(dir, &taken).map_err(during("write the identity of"))?;

@@ -11,7 +11,8 @@ pub const RATE_MAX: f64 = 1_000_000.0;
 /// The maximum length of the warm-up and of the measurement. It is only a sanity check: the histograms and counters
 /// could handle longer runs.
 pub const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
-/// The maximum number of receipts kept for reading back.
+/// The maximum number of acknowledged operations that are remembered, so that they can be read back and verified after
+/// the run.
 pub const SAMPLE_MAX: usize = 1_000_000;
 
 /// How operations are scheduled.

@@ -1,4 +1,5 @@
-//! The names of release c424683, so that programs written against it still compile. New code does not use them.
+//! Aliases for the names that release c424683 exported, so that programs written against that release still compile.
+//! New code does not use them.
 
 pub use crate::VerifyError as Unheld;
 

@@ -50,7 +50,7 @@ pub async fn run<T: Target>(target: Arc<T>, plan: Plan, live: Arc<Live>) -> Repo
             }
         });
     }
-    // Each client stops by itself, at most `answer_within` after the end of the window.
+    // Each client stops by itself, at most `answer_within` after the end of the measurement period.
     clients.join_all().await;
     let work = Arc::into_inner(work).expect("all clients have ended");
     work.report().await

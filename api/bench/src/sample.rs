@@ -1,6 +1,7 @@
 //! A uniform random sample of the acknowledged operations (reservoir sampling, Vitter's algorithm R).
 
-/// A random sample of at most `size` receipts, which identify the acknowledged operations to read back.
+/// A random sample of at most `size` receipts. A receipt is the data needed to read back and verify one acknowledged
+/// operation.
 #[derive(Debug)]
 pub(crate) struct Sample<R> {
     kept: Vec<R>,
@@ -46,7 +47,8 @@ mod tests {
         }
         let kept = sample.into_kept();
         assert_eq!(kept.len(), 100);
-        // The chance that the sample misses one half entirely is 2^-99.
+        // The sample should contain numbers from both halves of the range. The chance that it misses one half entirely
+        // is 2^-99.
         assert!(kept.iter().any(|number| *number < 50_000) && kept.iter().any(|number| *number >= 50_000));
     }
 

@@ -38,19 +38,19 @@ impl Window {
 #[derive(Debug)]
 pub(crate) struct Tally<R> {
     window: Window,
-    /// For each kind, the latencies of the operations that started in the window.
+    /// For each kind of operation, the latencies of those that started during the measurement period.
     pub(crate) times: Vec<Times>,
-    /// The number of operations that succeeded in the window, whenever they started. This gives the true rate, because
-    /// as many are in flight at the start of the window as at its end.
+    /// The number of operations that succeeded during the measurement period, whenever they started. This gives the
+    /// true rate, because as many operations are in flight at the start of the period as at its end.
     pub(crate) operations: u64,
     pub(crate) units: u64,
-    /// The errors of the operations that started in the window, by code.
+    /// The errors of the operations that started during the measurement period, by error code.
     pub(crate) errors: BTreeMap<Cow<'static, str>, u64>,
     /// Descriptions of wrong responses. These include the warm-up, because any wrong response fails the run.
     pub(crate) wrong: Vec<String>,
     pub(crate) wrong_count: u64,
     pub(crate) sample: Sample<R>,
-    /// In the open loop, the number of late starts in the window.
+    /// In the open loop (constant request rate), the number of operations in the measurement period that started late.
     pub(crate) late: u64,
 }
 

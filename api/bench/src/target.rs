@@ -39,14 +39,15 @@ pub struct Done<R> {
     pub kind: usize,
     /// The number of units processed, such as 100 for a batch of 100 messages.
     pub units: u64,
-    /// `None` if there is nothing to read back.
+    /// The data needed to verify the operation later. `None` if there is nothing to read back.
     pub receipt: Option<R>,
     /// The latency to record. `None` records the duration of the call.
     pub took: Option<Duration>,
 }
 
 impl<R> Done<R> {
-    /// Returns a result for one unit of the first kind, timed by the duration of the call.
+    /// Returns the result of an operation that processed one unit and has kind 0. Its latency is the duration of the
+    /// call.
     pub fn one(receipt: Option<R>) -> Self {
         Self {
             kind: 0,
@@ -72,7 +73,7 @@ impl Fault {
     }
 }
 
-/// The reason why reading back a receipt failed.
+/// The reason why an acknowledged operation could not be verified after the run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VerifyError {
     /// The acknowledged data is missing or different.

@@ -46,7 +46,7 @@ where
     }
 }
 
-/// Returns a ten-second plan that keeps all receipts.
+/// Returns a plan for a ten-second run that reads back every acknowledged operation.
 pub(crate) fn plan(load: Load) -> Plan {
     Plan {
         load,

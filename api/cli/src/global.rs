@@ -49,7 +49,8 @@ pub struct Global {
     /// the authorities that this machine trusts]
     #[arg(long, global = true, env = "QUORATE_CA_FILE", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
-    /// Safely retry a write whose outcome was unknown (exit code 3); use the key from the error message
+    /// Safely repeat a write whose outcome was unknown (exit code 3), so that it is applied only once. Pass the key
+    /// from that command's error message
     #[arg(long, global = true, value_name = "KEY")]
     pub idempotency_key: Option<String>,
 }
@@ -126,8 +127,10 @@ pub fn first_token(content: String) -> String {
     first.map_or(content, |(_, line)| line)
 }
 
-/// Returns the numbered lines without comments, so that a commented-out token is not accepted with its `#`. A file's
-/// only line is never treated as a comment, because a token may begin with `#`.
+/// Returns the lines of a token file with their line numbers. Skips comment lines, so that a commented-out token is not
+/// accepted with its `#`.
+///
+/// A file's only line is never treated as a comment, because a token may begin with `#`.
 pub fn token_lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
     let mut lines = secret::lines(bytes)?;
     if lines.len() > 1 {

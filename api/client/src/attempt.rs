@@ -29,8 +29,8 @@ const GRACE: Duration = Duration::from_millis(500);
 /// The API's upper bound for `Request-Timeout-Ms`.
 const REQUEST_TIMEOUT_MAX: Duration = Duration::from_secs(60);
 
-/// How long to retry on a full disk, in case another node becomes leader. Freeing space needs an operator, so longer
-/// retries would not help.
+/// How long to keep retrying after a "disk full" error, in case another node becomes leader. Freeing space needs an
+/// operator, so longer retries would not help.
 pub(crate) const DISK_FULL_MAX: Duration = Duration::from_secs(2);
 
 /// The health checks sent to a node during a slow request. If they fail, the request moves to another node.
@@ -47,7 +47,8 @@ struct Probes {
 }
 
 /// The health checks for a request that waits at the node, such as a long poll. They check readiness, because a node
-/// without a leader cannot serve such a request. They are lenient enough to outlast a normal failover.
+/// without a leader cannot serve such a request. They tolerate enough failures that a normal failover does not abort
+/// the request.
 const READINESS_PROBES: Probes = Probes {
     path: "/readyz",
     pause: Duration::from_secs(2),
@@ -139,7 +140,8 @@ impl Client {
         loop {
             let now = Instant::now();
             let choice = self.shared.route().choose(request.is_write(), now);
-            // Give up early. An attempt would be cut off by the deadline, which makes a write's outcome unknown.
+            // Give up now, because too little time is left. The deadline would cut the next attempt off, which would
+            // make a write's outcome unknown.
             if now + choice.wait + ATTEMPT_TIME_MIN.min(within / 10) >= deadline {
                 return Err(give_up(request, words, uncertain, within));
             }
@@ -270,7 +272,8 @@ impl Client {
                 Err(detail) => Verdict::Retry(Retry::no_response(detail, true)),
             }
         };
-        // An upload may saturate the link, so that probes with a short time-out would fail.
+        // An upload may saturate the network link, so that health checks with a short time-out would fail. It therefore
+        // gets the more lenient checks, like a request that waits at the node.
         let probes = match request.wait.is_zero() && request.upload.is_none() {
             true => &LIVENESS_PROBES,
             false => &READINESS_PROBES,
@@ -284,7 +287,7 @@ impl Client {
                 tokio::time::sleep_until(deadline.min(Instant::now() + budget).into()).await;
             }
         };
-        // A large response may saturate the link, so ignore failed probes while data is arriving.
+        // A large response may saturate the network link, so ignore failed health checks while data is arriving.
         let unable = async {
             loop {
                 let before = received_bytes();
@@ -323,7 +326,8 @@ impl Client {
         }
     }
 
-    /// Fetches the cluster's node URLs in the background. Meanwhile, calls are forwarded by followers.
+    /// Fetches the cluster's node URLs in the background. Until the leader's URL is known, writes go to a follower,
+    /// which forwards them.
     pub(crate) fn discover_nodes_in_background(&self, url: &str) {
         if !self.shared.is_discovery_due(Instant::now()) {
             return;

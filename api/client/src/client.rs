@@ -27,8 +27,8 @@ pub struct Options {
     pub attempt: Duration,
     /// The time limit for opening a connection. Default 1 s.
     pub connect: Duration,
-    /// The silence after which a stream's connection is considered dead. Default 20 s, because nodes send a bookmark
-    /// event at least every 15 s.
+    /// A stream's connection is considered dead after this long without data. Default 20 s, because nodes send a
+    /// `bookmark` event at least every 15 s.
     pub stream_idle: Duration,
 }
 
@@ -212,7 +212,8 @@ impl Client {
         })
     }
 
-    /// Returns a client for auxiliary calls such as renewals, without the caller's idempotency key and limits.
+    /// Returns a client for auxiliary calls such as lock renewals. It lacks the caller's idempotency key, deadline,
+    /// lock condition and circuit breaker.
     pub(crate) fn without_call_options(&self) -> Self {
         Self {
             key: None,

@@ -163,8 +163,9 @@ impl Consumer {
                 polling = self.poll(poll, visibility, not_before).boxed().fuse();
                 not_before = Instant::now().max(not_before) + POLL_PAUSE;
             }
-            // When stopping, send acknowledgements only after the poll has ended. An acknowledgement makes the store
-            // deliver the room's next changes, which would go to a poll that is about to be dropped.
+            // When stopping, send acknowledgements only after the request for deliveries has ended. An acknowledgement
+            // makes the store deliver the room's next changes. Those would go to that request, which is about to be
+            // dropped.
             if settling.is_terminated()
                 && (!ending || polling.is_terminated())
                 && let Some(receipts) = work.take_receipts(BATCH_MAX)
@@ -202,7 +203,8 @@ impl Consumer {
                             notice(ConsumerNotice::Lost(lost));
                         }
                         left = left.saturating_sub(deliveries.len() as u64);
-                        // Leave a margin, because the store started the visibility timer before it responded.
+                        // Use only 90 % of the visibility time-out, because the store started its timer before it
+                        // responded.
                         work.add(deliveries, Instant::now() + lasts * 9 / 10);
                     }
                     Err(error) if is_outage(&error) => notice(ConsumerNotice::Unavailable(error)),
@@ -244,8 +246,8 @@ impl Consumer {
         Ok((client.next_deliveries(&self.group, &poll.next).await?, visibility))
     }
 
-    /// Sends the acks before the nacks, because the acks are for earlier changes. On error, also returns the unsent
-    /// receipts.
+    /// Sends the acks before the nacks, because the acks are for earlier changes. On error, also returns the acks and
+    /// nacks that were not sent.
     async fn send_receipts(&self, mut left: Receipts) -> Result<(), (Error, Receipts)> {
         if !left.acks.is_empty() {
             match self.client.ack(&self.group, left.acks.clone()).await {

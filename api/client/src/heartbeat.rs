@@ -88,8 +88,8 @@ impl<S> HeartbeatTask<S> {
         Self { state, stop, task }
     }
 
-    /// Stops the task and waits for any heartbeat in flight, which could otherwise arrive after the deletion and undo
-    /// it.
+    /// Stops the task and waits for any heartbeat in flight. Otherwise that heartbeat could arrive after the candidate
+    /// or instance is deleted, and register it again.
     async fn finish(self) {
         self.stop.cancel();
         if let Err(error) = self.task.await {

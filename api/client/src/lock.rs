@@ -11,11 +11,13 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{AcquireLock, HeldLock, Lock, LockList, LockStatus, LockStatusList, RenewLock};
 
-/// The minimum waiting time that must be left for the client to request the lock again.
+/// The client requests the lock again only if at least this much of the caller's waiting time is left.
 const WAIT_MIN: Duration = Duration::from_millis(100);
-/// The time limit for releasing a granted lock that will not be returned to the caller. Failing that, the lock expires.
+/// The time limit for releasing a granted lock that will not be returned to the caller. If the release fails, the lock
+/// expires after its ttl.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before requesting a lock again, if the previous request stopped waiting for it early.
+/// The pause before requesting a lock again, if the previous request left the lock's queue before the caller's waiting
+/// time was over.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Like all other calls, these can fail with any [`Error`].

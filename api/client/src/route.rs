@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::wire::Cluster;
 
-/// The number of known nodes at which a client stops learning more. It is larger than any cluster.
+/// The maximum number of nodes that a client learns about. It is larger than any cluster.
 const NODES_MAX: usize = 32;
 /// The first backoff after a node fails. It grows by only 50 % with each failure, so that a client resumes soon after
 /// the cluster has replaced its leader.
@@ -21,10 +21,10 @@ pub(crate) struct Route {
     preferred: usize,
     /// The index of the leader, which gets the writes. `None` if it is not known.
     leader: Option<usize>,
-    /// Whether `http://` URLs may be learnt. A client that was given only `https://` endpoints never sends its token
-    /// unencrypted, whatever URLs the cluster advertises.
+    /// Whether the client may use `http://` URLs that the cluster advertises. A client that was given only `https://`
+    /// endpoints never sends its token unencrypted.
     plain: bool,
-    /// Whether `https://` URLs may be learnt.
+    /// Whether the client may use `https://` URLs that the cluster advertises.
     encrypted: bool,
 }
 
@@ -63,7 +63,7 @@ pub(crate) struct Hints {
 }
 
 impl Route {
-    /// Creates a route from at least one URL. `encrypted` says whether the client is set up for `https://`.
+    /// Creates the routing state from at least one URL. `encrypted` says whether the client is set up for `https://`.
     pub(crate) fn new(urls: Vec<String>, encrypted: bool) -> Self {
         assert!(!urls.is_empty(), "a client has at least one endpoint");
         let plain = urls.iter().any(|url| url.starts_with("http://"));

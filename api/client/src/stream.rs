@@ -181,7 +181,8 @@ impl RoomStream {
         }
         let opened = self.client.open(&request).await?;
         if self.position.is_none() && self.from == StreamFrom::Now {
-            // Remember where the first connection started, in case it breaks before its first event.
+            // Remember the position at which the first connection started, so that the stream can resume there if the
+            // connection breaks before its first event.
             let began = opened.response.headers().get("x-quorate-position");
             self.position = began.and_then(|value| value.to_str().ok()).map(str::to_owned);
         }

@@ -1,6 +1,6 @@
-//! Adds this node's information to the audit (see `quorate_state_machine::feeds::audit`): the origin of each change, and
-//! events that do not change the state. These are refusals, admins reading rooms they are not in, backups, and
-//! membership changes.
+//! Adds to the audit log what only this node knows (see `quorate_state_machine::feeds::audit`): the origin of each
+//! change, and records of events that do not change the state. These records are called notes. They cover refused
+//! requests, admins reading rooms they are not in, backups, and changes of the cluster's membership.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -18,16 +18,16 @@ use tokio_util::sync::CancellationToken;
 use crate::context::Request;
 use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, WriteOptions};
 
-/// The interval for which notes are collected before they are written to the log together.
+/// How long audit records (notes) are collected before they are written to the Raft log as one batch.
 const BATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between two batches of audit notes during a flood, as when an attacker guesses passwords or tries to
 /// hide an action among many others. It limits the growth of the log and the state to about 100 MB a day.
 const FLOOD_BATCH_INTERVAL: Duration = Duration::from_secs(10);
-/// The maximum number of summary notes. Notes that do not fit are merged into summaries, which have a count but no
-/// details.
+/// The maximum number of summaries among the pending audit records. When there is no space for more detailed records,
+/// further ones are merged into summaries, which have a count but no details.
 const SUMMARIES_MAX: usize = AUDIT_NOTES_MAX / 8;
-/// The maximum number of distinct pending notes that keep their details. One slot is reserved for the count of notes
-/// that fit in no summary.
+/// The maximum number of distinct pending audit records that keep their details. The `- 1` reserves a slot for one
+/// record that counts all those that do not fit even in a summary.
 const DETAILS_MAX: usize = AUDIT_NOTES_MAX - SUMMARIES_MAX - 1;
 /// The maximum number of audit notes and summaries for refused requests. Anyone can cause refusals, so they get only
 /// half of the space, and the rest stays free for admins' actions.
@@ -36,7 +36,8 @@ const REFUSAL_SUMMARIES_MAX: usize = SUMMARIES_MAX / 2;
 /// The time within which a repeated action is audited only once. Without it, a program that reads a room many times a
 /// second would flood the audit.
 const REPEAT_WINDOW: Duration = Duration::from_secs(60);
-/// The number of recent notes that are remembered to detect repeats. An action that was forgotten is noted again.
+/// The number of recent audit records that are remembered to detect repeated actions. If an action's record has been
+/// evicted, its next repeat is audited again.
 const RECENT_MAX: usize = 256;
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that a stopping node has to write its remaining audit notes. The node has just handed over leadership, so
@@ -69,7 +70,8 @@ struct Pending {
     notes: Vec<Note>,
     summaries: Vec<Note>,
     left_out: u32,
-    /// The notes added within [`REPEAT_WINDOW`], oldest first.
+    /// The audit records that were added within [`REPEAT_WINDOW`], oldest first. They are kept to detect repeated
+    /// actions.
     recent: VecDeque<(Instant, Note)>,
 }
 
@@ -83,7 +85,7 @@ impl Notes {
         self.added.notify_one();
     }
 
-    /// Adds the note unless an equal one was added recently.
+    /// Adds the audit record unless an equal one was added recently.
     fn add_once(&self, note: Note, now: Instant) {
         let mut gathered = self.lock();
         gathered
@@ -92,8 +94,8 @@ impl Notes {
         if gathered.recent.iter().any(|(_, known)| is_same(known, &note)) {
             return;
         }
-        // If the note's details were dropped for lack of space, do not add it to `recent`. Its next repeat can then be
-        // recorded in full.
+        // If the audit record's details were dropped for lack of space, do not add it to `recent`. The next repeat of
+        // the action can then be recorded in full.
         if gathered.add(note.clone()) {
             if gathered.recent.len() >= RECENT_MAX {
                 gathered.recent.pop_front();
@@ -113,7 +115,8 @@ impl Drop for Notes {
 }
 
 impl Pending {
-    /// Adds the note. Returns `false` if there was no space for its details and it was only counted.
+    /// Adds the audit record. Returns `false` if there was no space for its details, so that it was only counted in a
+    /// summary.
     fn add(&mut self, note: Note) -> bool {
         let (details, sums) = match note.end {
             AuditResult::Refused(_) => (REFUSALS_MAX, REFUSAL_SUMMARIES_MAX),
@@ -122,7 +125,8 @@ impl Pending {
         let Some(note) = merge_or_push(&mut self.notes, note, details) else {
             return true;
         };
-        // An authenticated caller gets one summary, regardless of how many addresses they use.
+        // Leave out the IP address of an authenticated caller, so that their audit records merge into one summary
+        // however many addresses they use.
         let address = note.origin.address.filter(|_| note.by.is_none());
         let sum = Note {
             origin: Origin {
@@ -139,7 +143,8 @@ impl Pending {
         false
     }
 
-    /// Takes all pending notes, and also returns whether there was a flood.
+    /// Takes all pending audit records. Also returns whether there was a flood, that is, so many records that some were
+    /// merged into summaries.
     fn take(&mut self) -> (Vec<Note>, bool) {
         let mut notes = std::mem::take(&mut self.notes);
         let sums = std::mem::take(&mut self.summaries);
@@ -158,7 +163,7 @@ impl Pending {
     }
 }
 
-/// Merges the note into an equal one or appends it. Returns the note if the list is full.
+/// Merges the audit record into an equal one in `notes`, or appends it. Gives the record back if the list is full.
 fn merge_or_push(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Note> {
     if let Some(known) = notes.iter_mut().find(|known| is_same(known, &note)) {
         known.times = known.times.saturating_add(note.times);
@@ -171,14 +176,14 @@ fn merge_or_push(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Not
     None
 }
 
-/// Returns whether two notes are equal, ignoring the request id.
+/// Returns whether two audit records are equal, ignoring the request id.
 fn is_same(one: &Note, other: &Note) -> bool {
     let place = |note: &Note| note.origin.address;
     (one.deed, one.end, place(one)) == (other.deed, other.end, place(other))
         && (&one.by, &one.about) == (&other.by, &other.about)
 }
 
-/// Writes notes to the log until the node shuts down.
+/// Writes batches of audit records to the Raft log until the node shuts down.
 pub(crate) async fn run(audit: Weak<Audit>) {
     let Some(first) = audit.upgrade() else { return };
     let (news, closing) = (Arc::clone(&first.notes.added), first.closing.clone());
@@ -186,7 +191,7 @@ pub(crate) async fn run(audit: Weak<Audit>) {
     loop {
         tokio::select! {
             biased;
-            // `finish` writes the remaining notes.
+            // The node is shutting down. `finish` writes the remaining audit records.
             () = closing.cancelled() => return,
             () = news.notified() => {}
         }
@@ -199,7 +204,7 @@ pub(crate) async fn run(audit: Weak<Audit>) {
     }
 }
 
-/// Writes the remaining notes. Call it after the last request has finished.
+/// Writes the remaining audit records at shutdown. Call it after the last request has finished.
 pub(crate) async fn finish(audit: &Audit) {
     if tokio::time::timeout(FINISH_TIMEOUT, write_pending(audit))
         .await
@@ -209,7 +214,7 @@ pub(crate) async fn finish(audit: &Audit) {
     }
 }
 
-/// Writes the pending notes and returns the pause before the next batch, or `None` if the node has shut down.
+/// Writes the pending audit records. Returns the pause before the next batch, or `None` if the node has shut down.
 async fn write_pending(audit: &Audit) -> Option<Duration> {
     let _writing = audit.notes.writing.lock().await;
     let (gathered, is_flood) = audit.notes.lock().take();
@@ -219,8 +224,8 @@ async fn write_pending(audit: &Audit) -> Option<Duration> {
     Some(if is_flood { FLOOD_BATCH_INTERVAL } else { BATCH_INTERVAL })
 }
 
-/// Retries until the notes are written exactly once. New notes queue up meanwhile, within their limits. Returns `false`
-/// if the node has shut down.
+/// Writes the audit records to the Raft log exactly once, retrying until that succeeds. New records queue up meanwhile,
+/// within their limits. Returns `false` if the node has shut down.
 async fn write(audit: &Audit, notes: Vec<Note>) -> bool {
     let envelope = envelope(notes);
     loop {
@@ -270,8 +275,8 @@ impl Audit {
         })
     }
 
-    /// Resolves the caller to a user right away, because the session may end before the note is written. This reads the
-    /// local state and does not wait.
+    /// Resolves the caller to a user right away, because the session may end before the audit record is written. This
+    /// reads the local state and does not wait.
     fn resolve_caller(&self, caller: Caller) -> NoteActor {
         if caller == Caller::Root {
             return NoteActor::Caller(caller);
@@ -300,7 +305,8 @@ impl Audit {
         }
     }
 
-    /// Records in the audit that a stream's reader has access only as an admin. Returns `false` if auditing is off.
+    /// Records in the audit log that an admin is streaming a room without being a member. Returns `false` if auditing
+    /// is off.
     pub fn note_stream(&self, caller: &Caller, origin: &Origin, room: &str) -> bool {
         if !self.replica.is_audited() {
             return false;
@@ -340,8 +346,8 @@ impl Audit {
         }
     }
 
-    /// Notes a refusal, regardless of its cause. `code` is `None` for an error that is not a refusal, which is not
-    /// noted.
+    /// Records a refused request in the audit log, whatever the reason for the refusal. If `code` is `None`, the error
+    /// was not a refusal and nothing is recorded.
     pub fn note_failed(&self, request: &dyn Request, caller: Option<Caller>, told: AuditEvent, code: Option<Code>) {
         if let Some(code) = code
             && self.replica.is_audited()
@@ -351,7 +357,7 @@ impl Audit {
         }
     }
 
-    /// Notes that an admin read a room without being a member.
+    /// Records in the audit log that an admin read a room without being a member.
     pub fn note_read(&self, request: &dyn Request, caller: Caller, room: Option<String>) {
         self.note_once(
             request,
@@ -360,7 +366,7 @@ impl Audit {
         );
     }
 
-    /// Notes a completed action.
+    /// Records a completed action in the audit log.
     pub fn note_done(&self, request: &dyn Request, caller: Caller, told: AuditEvent) {
         if self.replica.is_audited() {
             self.notes
@@ -368,7 +374,7 @@ impl Audit {
         }
     }
 
-    /// Notes a completed action, unless the same action was noted recently.
+    /// Records a completed action in the audit log, unless the same action was recorded recently.
     pub fn note_once(&self, request: &dyn Request, caller: Caller, told: AuditEvent) {
         if self.replica.is_audited() {
             let note = self.note(Some(caller), self.origin(request, false), told, AuditResult::Done);
@@ -469,7 +475,7 @@ mod tests {
         let (bob, ann) = (read("bob", 0).by, read("ann", 0).by);
         assert_eq!(sums, [(&bob, (1000 - DETAILS_MAX) as u32), (&ann, 1)]);
 
-        // A read that was only counted is recorded in full when it is repeated.
+        // A read that was only counted in a summary, for lack of space, gets a full audit record when it is repeated.
         for room in [0, 999] {
             notes.add_once(read("bob", room), now);
         }

@@ -1,4 +1,5 @@
-//! The configuration of the service and of the protocols above it, with each limit and its reason.
+//! The configuration of the service and of the client protocols that are built on it. Each limit is documented with its
+//! reason.
 
 use std::time::Duration;
 
@@ -19,8 +20,9 @@ pub struct ApiConfig {
 /// Limits on time, memory and concurrency.
 #[derive(Debug, Clone)]
 pub struct Limits {
-    /// Maximum open connections; one with a stream takes 26 kB. Further connections get a bare 503 and are closed, so
-    /// that a client with several endpoints tries the next one immediately. Pausing `accept` would leave it hanging.
+    /// Maximum open connections. A connection with an event stream takes 26 kB. Further connections get a bare 503 and
+    /// are closed, so that a client with several endpoints tries the next one immediately. Pausing `accept` instead
+    /// would leave that client hanging.
     pub connections_max: usize,
     /// Maximum concurrent reads. It is below the replica's own limit on linearizable reads that wait together. Beyond
     /// this limit and each of the next five, requests get 429 `overloaded`.
@@ -31,8 +33,9 @@ pub struct Limits {
     pub admin_max: usize,
     /// Maximum long polls, which wait for a lock or for new events. Each takes a few KiB.
     pub waits_max: usize,
-    /// Maximum open event streams: 12,000, plus clients that reconnect before their old stream is detected as closed.
-    /// It is below the connection limit, so that streams leave connections for other requests.
+    /// Maximum open event streams. The default allows 12,000 clients, with headroom for those that reconnect before
+    /// their old stream is detected as closed. It is below the connection limit, so that streams leave connections for
+    /// other requests.
     pub streams_max: usize,
     /// Maximum open WebSockets; further ones get 429 `overloaded`. Equal to the connection limit, as each is a
     /// connection.
@@ -94,7 +97,8 @@ pub struct Limits {
     /// The silence after which a WebSocket is pinged. It is closed after another such interval without a reply. Proxies
     /// commonly close connections that are silent for a minute.
     pub socket_ping_interval: Duration,
-    /// The maximum time between two bookmarks of a stream. The API promises 15 s.
+    /// The maximum time between two bookmarks of a stream. A bookmark is an event that carries only the current
+    /// position. The API promises one at least every 15 s.
     pub bookmark_interval: Duration,
     /// The time that running requests have to finish at shutdown before they are aborted.
     pub shutdown_grace: Duration,

@@ -7,8 +7,8 @@ use quorate_state_machine::Caller;
 
 use crate::admission::offload::Offload;
 
-/// A protocol's view of one request. The service asks only when it needs a value, so most requests never pay for
-/// finding the address or the room.
+/// One request, as a client protocol such as HTTP presents it to the service. The service calls these methods only when
+/// it needs a value, so most requests avoid the cost of determining the address or the room.
 pub trait Request: Sync {
     /// Returns the request id, which appears in the log and the audit.
     fn id(&self) -> &str;
@@ -26,7 +26,7 @@ pub trait Request: Sync {
     fn offload(&self) -> &Offload;
 }
 
-/// Who asks for a write or a read, and by when.
+/// The caller and the deadline of a write or a read.
 pub struct Context<'a> {
     pub caller: Caller,
     /// Whether the node acts as root on behalf of a client that has not signed in yet.

@@ -1,4 +1,5 @@
-//! Sends writes and reads to the replica, within the limits on large reads, and notes them in the audit.
+//! Sends writes and reads to the replica, applies the limits on large reads, and records audited requests in the audit
+//! log.
 
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{
@@ -17,7 +18,7 @@ use crate::service::Service;
 /// messages is below the limit, and a message with the longest text is above it.
 const QUICK_BYTES_MAX: usize = 64 << 10;
 
-/// What a client may ask of a write besides its command.
+/// The options of a write that a client can set in addition to the command.
 pub struct WriteTerms {
     pub conditions: Conditions,
     pub idempotency: Option<Idempotency>,
@@ -116,7 +117,8 @@ pub struct Read<A> {
 }
 
 impl Service {
-    /// Proposes the command and waits for its outcome. An audited command records its origin, or its refusal.
+    /// Proposes the command and waits for its outcome. If the command is audited, the audit log records where the
+    /// request came from, or that it was refused.
     pub async fn write(
         &self,
         context: &Context<'_>,
@@ -261,7 +263,8 @@ impl Service {
         }
     }
 
-    /// Returns the error for an expired position, with a position from which the client can start again.
+    /// Builds the error for a position that is too old to resume from. The error includes a position from which the
+    /// client can start again.
     async fn expired(&self, options: ReadOptions) -> Error {
         let options = ReadOptions {
             level: Level::Local,

@@ -29,8 +29,8 @@ pub mod sync;
 pub use quorate_names as names;
 pub use service::Service;
 
-/// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that
-/// case, so this would otherwise fail to compile.
+/// Checks at compile time that the deliberate bugs that tests can switch on are absent unless this crate's `testing`
+/// feature is enabled. If a dependency enables them, `is_planted` is not `const`, and this assertion fails to compile.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

@@ -24,7 +24,8 @@ pub struct Metrics {
     pub events_delivered: IntCounter,
     /// Bytes of encoded events that are buffered for all readers of a room.
     pub tail_bytes: IntGauge,
-    /// Messages that were encoded for a page because they did not come from the cache.
+    /// The number of messages that had to be encoded for a page of history, because they were not served from the
+    /// message cache.
     pub messages_encoded: IntCounter,
     pub messages_reused: IntCounter,
     /// Bytes in the message cache.

@@ -72,8 +72,8 @@ pub trait Replica: Send + Sync + 'static {
     /// Returns the cluster as this node sees it. Asks the other nodes for their status, within the deadline.
     fn cluster(&self, deadline: Instant) -> BoxFuture<'_, ClusterStatus>;
 
-    /// Returns why this member is not up to date: it is lagging, or it is being refused. The result dates from the last
-    /// call of [`Self::cluster`] and needs no IO. The default is `None`.
+    /// Returns why the cluster member with this id is not up to date: it is lagging, or it is being refused. The result
+    /// dates from the last call of [`Self::cluster`] and needs no IO. The default is `None`.
     fn node_problem(&self, _id: u64) -> Option<String> {
         None
     }
@@ -297,7 +297,8 @@ pub enum ReplicaError {
     /// 507. The write was not proposed.
     #[error("the disk is full")]
     DiskFull,
-    /// 410: the position belongs to another epoch.
+    /// 410: the position belongs to another epoch, that is, to another store or to this store before a backup was
+    /// restored.
     #[error(
         "the position is from another epoch (another store, or this one before a restore or recovery): \
      read again without it"
@@ -322,8 +323,8 @@ pub struct NodeStatus {
     /// estimate includes time without a leader, which the replicated clock does not count. So such time can make a
     /// remaining ttl look shorter, but never longer.
     pub elapsed_ms: u64,
-    /// Identifies this node's current process. Lock waiters are registered under this identity, and do not outlive the
-    /// process.
+    /// Identifies this node's current process. Requests that wait for a lock through this node are registered under
+    /// this identity, so that they do not outlive the process.
     pub home: WaiterNode,
 }
 

@@ -44,7 +44,8 @@ pub struct Service {
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
     pub(crate) files: Files,
-    /// One hub for each protocol. The lock is held only to copy or extend the list.
+    /// For each client protocol, the hub that distributes events to user feeds. The lock is held only to copy or extend
+    /// the list.
     hubs: Mutex<Vec<Weak<Hub>>>,
 }
 
@@ -101,13 +102,14 @@ impl Service {
         service
     }
 
-    /// Writes the remaining audit notes and sends the claimed notifications. Call it after the last request has
-    /// finished.
+    /// Writes the remaining audit records and sends the push notifications that this node has already reserved. Call it
+    /// after the last request has finished.
     pub async fn finish(&self) {
         tokio::join!(audit::finish(&self.audit), self.push.finish());
     }
 
-    /// Creates the hub of a protocol's user feeds. It receives typing and presence events until it is dropped.
+    /// Creates the hub that distributes events to the user feeds of one client protocol. The hub receives typing and
+    /// presence events until it is dropped.
     pub fn add_hub(&self, encoding: Encoding) -> Arc<Hub> {
         let (replica, long_work) = (Arc::clone(&self.replica), Arc::clone(&self.long_work));
         let hub = Hub::new(

@@ -30,8 +30,8 @@ const BATCHES_MAX: usize = 4096;
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Key {
     caller: String,
-    /// The request's path names the consumer group, and its query says whether a follower should redirect to the
-    /// leader.
+    /// The request's path and query are part of the key, because the path names the consumer group and the query says
+    /// whether a follower should redirect to the leader.
     path_and_query: String,
 }
 
@@ -79,8 +79,9 @@ pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliver
 
 /// Merges the batch into the pending one for `key`. Returns the batch if it must be proposed separately.
 fn add_to_batch(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
-    // Do not batch a request with conditions, because they must apply only to that request. Do not batch one without
-    // ids either, because any number of those would fit in a batch.
+    // Do not batch a request with conditions, because they must apply only to that request. Do not batch a request
+    // without delivery ids either, because it would not count towards the size limit, so a batch could hold any number
+    // of such requests.
     if batch.envelope.conditions != Conditions::default() || batch.command.acks.is_empty() {
         return Some(batch);
     }

@@ -32,8 +32,8 @@ pub(super) struct Breaker {
     /// Held for a few instructions, never across an await.
     failed: Mutex<Failed>,
     is_open: watch::Sender<bool>,
-    /// This mutex is held during a trial request. Rooms acquire it in turn, so a room whose deliveries always fail
-    /// cannot keep the breaker open.
+    /// This mutex is held during a trial request to the webhook's receiver. The rooms with pending deliveries acquire
+    /// it in turn, so a room whose deliveries always fail cannot keep the circuit breaker open.
     probe: tokio::sync::Mutex<()>,
 }
 
@@ -86,7 +86,8 @@ impl Breaker {
 }
 
 impl Pass<'_> {
-    /// Returns `false` if the breaker has opened since it issued the pass.
+    /// Returns `false` if the circuit breaker has opened since it gave this permission. The permission for a trial
+    /// request stays valid.
     pub(super) fn is_valid(&self) -> bool {
         self.probe.is_some() || !*self.breaker.is_open.borrow()
     }

@@ -33,12 +33,12 @@ pub(super) struct HookSender {
     /// starve it.
     reserved_permit: Semaphore,
     extra_permits: Semaphore,
-    /// Held to update or take the report, never across an await.
+    /// The lock is held only to update or take the `Report`, never across an await.
     report: Mutex<Report>,
     pub(super) reported: Notify,
 }
 
-/// The outcomes of deliveries since the driver last took the report.
+/// The outcomes of a webhook's deliveries that its driver task has not collected yet.
 #[derive(Default)]
 pub(super) struct Report {
     pub(super) acks: Vec<DeliveryId>,

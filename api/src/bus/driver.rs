@@ -1,6 +1,6 @@
-//! Runs one hook in rounds. A round records the outcomes of deliveries, takes new ones, and spawns a task per room.
-//!
-//! A round costs at most two commands, regardless of the number of changes. A slow room's task may span many rounds.
+//! The driver task of one outgoing webhook. It works in rounds. A round records the outcomes of finished deliveries,
+//! fetches new deliveries, and spawns one task per room to post them. A round costs at most two commands, regardless of
+//! the number of changes. A slow room's task may span many rounds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,14 +23,15 @@ use super::delivery::HookSender;
 use super::hints::Hints;
 use crate::app::App;
 
-/// The minimum time between two rounds.
+/// The minimum time between two rounds of recording outcomes and fetching new deliveries.
 const ROUND: Duration = Duration::from_millis(50);
 /// The delay before retrying after a store error.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
 /// The hook takes no more deliveries while this many rooms are in progress.
 const ROOMS_MAX: usize = 256;
 
-/// Runs until `stop` is cancelled. Requests in flight are then abandoned, and the next driver repeats them.
+/// Runs the webhook until `stop` is cancelled. HTTP requests in flight are then abandoned, and the next driver task for
+/// this webhook sends them again.
 pub(super) async fn run(app: Arc<App>, hook: RunningHook, term: u64, stop: CancellationToken) {
     let _running = GaugeGuard::new(&app.bus.hooks_running);
     let mut driver = Driver {
@@ -98,7 +99,8 @@ impl Driver {
     async fn round(&mut self) -> Result<Option<Duration>, PushError> {
         while let Some(ended) = self.rooms.try_join_next() {
             if ended.is_err() {
-                // The room's task panicked, so it will never report its deliveries. Restart to release them.
+                // A room's task panicked, so it will never report the outcomes of its deliveries. Restart the driver,
+                // which releases those deliveries so that they are fetched again.
                 self.restart().await;
             }
         }

@@ -25,8 +25,8 @@ impl Object {
     }
 }
 
-/// Encodes the body that a hook posts, a `wire::HookEvent`. Only messages record when they changed, so other events get
-/// the time of sending.
+/// Encodes the body that a webhook posts, a `wire::HookEvent`. Message events use the time that is stored with the
+/// message. Other events have no stored time, so they use `now_ms`.
 pub(super) fn hook_event(change: ChangeView, now_ms: u64) -> Vec<u8> {
     let at_ms = match &change.content {
         Content::InRoom(RoomChangeBody::Message(message)) => Some(message.sent_at_ms),

@@ -11,8 +11,9 @@ use quorate_state_machine::feeds::changes::GetFollowerTopics;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-/// If the last check of the change feed is this long ago, any write wakes the long poll or hook, even an irrelevant
-/// one. It can then advance its position past irrelevant changes before they expire from the journal.
+/// If the last check of the change feed is this long ago, any write wakes the long poll or webhook, even an irrelevant
+/// one. The reader can then advance its position past irrelevant changes. Otherwise its position would expire when the
+/// store discards those changes.
 const ANY_WRITE_AFTER: Duration = Duration::from_secs(30);
 
 pub(super) struct Hints {
@@ -55,7 +56,8 @@ impl Hints {
         if self.receivers.iter().any(has_changed) {
             return;
         }
-        // If the queue or the room was deleted, the next check reports that.
+        // This query fails if the queue or the room was deleted. Then wake on every write, and let the next check of
+        // the change feed report the deletion.
         let topics = query_at_least(&service.replica, self.follower.clone(), Level::Local, None).await;
         let topics = topics.unwrap_or_else(|_| vec![Topic::Journal]);
         if topics != self.topics {
@@ -75,7 +77,8 @@ impl Hints {
             biased;
             (Ok(()), ..) = wanted => {}
             Ok(()) = any => {}
-            // The node has stopped, which also stops the caller.
+            // The channels are closed because the node has stopped. Wait forever, because the shutdown also stops the
+            // calling task.
             else => std::future::pending().await,
         }
     }

@@ -1,8 +1,9 @@
-//! The node's part of the change feed, consumer groups and hooks (docs/BUS.md). The queues themselves are in the state.
+//! The node's part of the change feed, consumer groups and webhooks (docs/BUS.md). The queues themselves are in the
+//! replicated state.
 //!
-//! For groups, `poll` waits for changes and `acks` batches acknowledgements. For outgoing hooks, start at `runner`,
-//! which runs a `driver` for each hook on the leader. A driver takes and settles deliveries, and `delivery` posts them.
-//! `hints` wakes polls and drivers.
+//! For consumer groups, `poll` waits for changes and `acks` batches acknowledgements. For outgoing webhooks, start at
+//! `runner`, which runs a `driver` task for each webhook on the leader. A driver fetches deliveries and records their
+//! outcomes, and `delivery` posts them. `hints` wakes polls and drivers when there may be new changes.
 
 pub(crate) mod acks;
 mod backoff;
@@ -29,7 +30,8 @@ pub(crate) use self::runner::run;
 /// The maximum number of concurrent requests of all hooks, besides one that each hook may always make. Further requests
 /// wait.
 const REQUESTS_MAX: usize = 512;
-/// The time that a stopping node has to record its hooks' deliveries. Unrecorded deliveries are sent again.
+/// The time that a stopping node has to record the outcomes of its webhook deliveries. A delivery whose outcome is not
+/// recorded is sent again.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Bus {
@@ -77,7 +79,7 @@ impl Bus {
         }
     }
 
-    /// Waits for the drivers to exit. They must already have been told to stop.
+    /// Waits for the webhooks' driver tasks to exit. They must already have been told to stop.
     pub(crate) async fn finish(&self) {
         self.drivers.close();
         if tokio::time::timeout(FINISH_TIMEOUT, self.drivers.wait()).await.is_err() {

@@ -18,8 +18,8 @@ use crate::streams::feed;
 
 /// The minimum time between two checks of one poll.
 const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(50);
-/// The number of mutexes that groups share by the hash of their names, so that memory does not grow with the number of
-/// groups.
+/// The number of mutexes for consumer groups. A group's name is hashed to pick one, so that memory does not grow with
+/// the number of groups.
 const GROUP_LOCKS: usize = 256;
 
 /// Mutexes that make the members of a consumer group check for changes one at a time. Otherwise all members that were

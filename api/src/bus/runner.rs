@@ -1,4 +1,4 @@
-//! Keeps one driver running for each hook while this node is the leader.
+//! Keeps one driver task, which sends the deliveries, running for each outgoing webhook while this node is the leader.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -85,7 +85,8 @@ fn start(app: &Arc<App>, term: u64, hook: RunningHook, old: Option<Running>) -> 
     let task = app.bus.drivers.spawn(async move {
         if let Some(Running { stop, task, .. }) = old {
             drop(stop);
-            // Let the old driver record its deliveries first, or they would be sent again.
+            // Wait until the webhook's old driver task has recorded the outcomes of its deliveries. Otherwise the new
+            // driver would send them again.
             let _ = task.await;
         }
         driver.await;

@@ -137,7 +137,7 @@ impl Call {
         };
         let changed = changed.await;
         if let Err(problem) = &changed {
-            // Record the failure even if the action was already recorded as begun.
+            // Record the failure in the audit log, even if the start of the action is already recorded there.
             self.app
                 .audit
                 .note_failed(self, Some(caller), told, problem.refusal_code());

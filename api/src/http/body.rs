@@ -31,7 +31,7 @@ pub(crate) const WAITING_BYTES_MIN: usize = 4 << 10;
 /// The memory that a connection with an open request needs, besides the request's own bytes.
 const CONNECTION_BYTES: usize = 32 << 10;
 
-/// A body in memory, and its share of the budget for bodies.
+/// A request body in memory, and the bytes reserved for it in the node's memory budget for bodies.
 #[derive(Default)]
 pub(crate) struct Received {
     pub(crate) bytes: Bytes,
@@ -81,7 +81,8 @@ pub(crate) async fn read(
                 } else if !share.is_large()
                     && let Err(problem) = count_waiting(app, parts, first.len() + all.len(), &mut late_share).await
                 {
-                    // Do not drain the rest: waiting for it would hold the memory that was just refused.
+                    // Drop the rest of the body instead of reading and discarding it. Waiting for it would keep using
+                    // the memory that the budget has just refused.
                     *body = Body::empty();
                     return Err(problem);
                 }
@@ -162,8 +163,9 @@ pub(crate) async fn count_waiting(
     Ok(app.bodies.grow(&mut waiting.of_caller, bytes)?)
 }
 
-/// Returns the maximum length of the body after conversion to canonical JSON, which can make it longer. Growth is
-/// counted only up to one caller's limit (a quarter of the budget), so that growth alone never gets a body refused.
+/// Returns the maximum length of the body after conversion to canonical JSON, which can make it longer. The added
+/// length is counted only up to one caller's memory limit (a quarter of the budget), so that the conversion alone never
+/// causes a body to be refused.
 pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
     // Canonical JSON is less than four times as long as the original, so this body cannot exceed `LARGE_BYTES`.
     if body.len() <= LARGE_BYTES / 4 {

@@ -1,4 +1,5 @@
-//! Determines a request's caller from its headers, in open or enforced mode, and applies the limits for that caller.
+//! Determines a request's caller from its headers, whether or not authentication is enforced, and applies the limits
+//! for that caller.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -62,7 +63,7 @@ pub(crate) fn caller(accounts: &Accounts, headers: &HeaderMap) -> Result<Result<
     }
     Ok(match user {
         None => Ok(Caller::Root),
-        // No user can have this name, so the client must mean the administrator.
+        // `root` is a reserved name that no user can have, so the client must mean the built-in administrator.
         Some(user) if user == names::ROOT => Err(Problem::unauthenticated(
             "root is not a user: omit the X-Quorate-User header to act as root",
         )),

@@ -87,8 +87,9 @@ impl Call {
         Ok(self.app.read_small(&context, consistency, question).await?)
     }
 
-    /// Refuses an unsuitable name in the field `what`, unless the query `existing` finds that the name is already in
-    /// use. Earlier releases allowed such names.
+    /// Refuses a name that is not allowed for a new user or room, unless the query `existing` finds that the name is
+    /// already in use. That exception exists because earlier releases allowed such names. `what` is the field to
+    /// mention in the error.
     pub(crate) async fn check_new_name<Q: TypedQuery>(
         &self,
         intent: &WriteIntent,

@@ -136,8 +136,8 @@ fn if_lock(headers: &HeaderMap) -> Result<Option<IfLock>, Problem> {
         .transpose()
 }
 
-/// Validates the write-only headers on a read. The read ignores them, but a malformed one is still the caller's
-/// mistake.
+/// Validates the headers that apply only to writes, on a read request. The read ignores them, but a malformed one is
+/// still an error.
 pub(crate) fn check_write_headers(headers: &HeaderMap) -> Result<(), Problem> {
     if_match(headers)?;
     if_lock(headers)?;
@@ -145,8 +145,8 @@ pub(crate) fn check_write_headers(headers: &HeaderMap) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Validates the read-only headers on a write. The write ignores them, but a malformed one is still the caller's
-/// mistake.
+/// Validates the headers that apply only to reads, on a write request. The write ignores them, but a malformed one is
+/// still an error.
 pub(crate) fn check_read_headers(headers: &HeaderMap) -> Result<(), Problem> {
     position(headers, &X_MIN_POSITION)?;
     Ok(())

@@ -178,8 +178,8 @@ async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
     call.authenticate(&caller, call.deadline()?).await
 }
 
-/// Counts the response against the budget until it is written. For writes and errors, only large responses count; small
-/// ones are not worth refusing.
+/// Counts the response against the node's memory budget until it has been sent. Error responses and responses to writes
+/// count only if they are large, because refusing a small one would save little memory.
 async fn count_response(app: &App, attended: &RequestMeta, response: Response) -> Result<Response, Problem> {
     let (bytes, is_success) = (
         response_budget::uncounted_bytes(&response),
@@ -201,7 +201,7 @@ async fn count_response(app: &App, attended: &RequestMeta, response: Response) -
     };
     let held = response_budget::count_response(app, &credentials, response).await;
     held.map_err(|problem| match attended.rule {
-        // A 429 would wrongly imply that nothing was written.
+        // The write succeeded, so do not respond with 429, which would tell the client that nothing was written.
         RouteKind::Write(_) if is_success => Problem::new(
             Kind::CommitUnknown,
             "the write was applied, but its response was dropped: this node holds too many unread responses \

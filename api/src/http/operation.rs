@@ -221,7 +221,7 @@ fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
 /// Errors that any route can return.
 const COMMON_ERRORS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
 
-/// Errors of any route that needs a concurrency permit and access to the state.
+/// The errors that any route can return if it needs a concurrency permit and access to the replicated state.
 const ADMISSION_ERRORS: [Kind; 6] = [
     Kind::Refused(Code::Unauthenticated),
     Kind::Refused(Code::RateLimited),
@@ -352,13 +352,13 @@ impl Operation {
         self
     }
 
-    /// Replaces the concurrency class that the rule implies.
+    /// Overrides the default concurrency class, which follows from the route's `RouteKind`.
     pub(crate) fn class(mut self, class: Class) -> Self {
         self.class = Some(class);
         self
     }
 
-    /// Replaces the rate policy that the rule implies.
+    /// Overrides the default rate policy, which follows from the route's `RouteKind`.
     pub(crate) fn rate(mut self, rate: RatePolicy) -> Self {
         self.rate = rate;
         self
@@ -465,7 +465,8 @@ impl Operation {
         self
     }
 
-    /// Declares that the read cannot wait for a position, because it does not query a single node's state.
+    /// Declares that the read does not accept `X-Quorate-Min-Position`, because it does not query a single node's
+    /// state.
     pub(crate) fn without_min_position(mut self) -> Self {
         self.headers.retain(|name| *name != X_MIN_POSITION);
         self.errors.retain(|kind| *kind != Kind::Refused(Code::PositionExpired));
@@ -494,8 +495,8 @@ impl Operation {
         }
     }
 
-    /// Adds a 200 response with an entity whose representation changes over time under the same ETag, so there is no
-    /// 304.
+    /// Adds a 200 response with an entity whose JSON changes over time while its ETag stays the same. Such a route
+    /// never responds with 304.
     pub(crate) fn volatile_entity<T: JsonSchema>(self) -> Self {
         self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG])
     }

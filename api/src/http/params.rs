@@ -99,7 +99,8 @@ impl Params {
     }
 }
 
-/// Parses a string of decimal digits. Larger values become `u64::MAX`, which is also past the end of any sequence.
+/// Parses a string of decimal digits. A number that does not fit in a `u64` becomes `u64::MAX`. As a sequence number,
+/// that has the same meaning, because both are past the last message.
 pub(crate) fn number(text: &str) -> Option<u64> {
     if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;

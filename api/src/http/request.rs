@@ -34,7 +34,7 @@ pub(crate) struct Call {
     /// The declaration of the matched route.
     pub(crate) operation: Arc<Operation>,
     pub(crate) parts: Parts,
-    /// Empty for reads.
+    /// The request body. It is empty for read requests.
     pub(crate) body: Bytes,
     pub(crate) request_id: String,
     /// The request's concurrency permit, or `None` for probes. The lock is held only to replace it, never across an
@@ -209,7 +209,8 @@ impl Call {
         Ok(intent)
     }
 
-    /// Fails with 401 if the caller is unknown. For requests that run no command or query, which would check this.
+    /// Fails with 401 if the caller is unknown. Commands and queries authenticate their caller themselves, so this is
+    /// for requests that run neither.
     pub(crate) async fn authenticate(&self, caller: &Caller, deadline: Instant) -> Result<(), Problem> {
         Ok(self.app.authenticate(self, caller, deadline).await?)
     }
@@ -376,7 +377,8 @@ impl ReadIntent {
         }
     }
 
-    /// Makes the read also wait for a stream's position. If a minimum position is already set, the later one applies.
+    /// Makes the read wait until this node has applied `position`, at which a client wants to resume. If a minimum
+    /// position is already set, the later one applies.
     pub(crate) fn wait_for(&mut self, position: Position) {
         let later = match self.options.min_position {
             Some(other) if (other.epoch, other.revision) > (position.epoch, position.revision) => other,

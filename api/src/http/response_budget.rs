@@ -36,7 +36,8 @@ pub(crate) fn uncounted_bytes(response: &Response) -> usize {
     }
 }
 
-/// Counts the response against its caller's share of the budget. Fails if the budget has no space for it.
+/// Counts the response against its caller's limit in the memory budget for responses. Fails if the budget has no space
+/// for it.
 pub(crate) async fn count_response(
     service: &Service,
     headers: &HeaderMap,

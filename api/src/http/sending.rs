@@ -67,7 +67,8 @@ pub(crate) fn render_sent(sent: &Sent) -> wire::Sent {
 
 /// Builds the response for a batch, which has at least one message.
 pub(crate) fn render_sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::SentBatch {
-    // The seqs may be out of order if some of the messages had already been sent.
+    // The sequence numbers may be out of order, because a message that an earlier request already stored keeps its
+    // original number.
     let (first, last) = (seqs.iter().min(), seqs.iter().max());
     wire::SentBatch {
         room: room.clone(),

@@ -88,7 +88,7 @@ impl Writer {
             written["x-quorate-in-transactions"] = true.into();
         }
         if operation.rule != RouteKind::Probe {
-            // A token is optional, because open mode needs none.
+            // The token is optional (`{}`), because a cluster that does not enforce authentication needs none.
             written["security"] = json!([{"session": []}, {}]);
         }
         if operation.rule == RouteKind::Write(BodyKind::Streamed) {

@@ -31,11 +31,11 @@ const SHARDS: usize = 8;
 const SHARD_BYTES_MAX: usize = CACHE_BYTES_MAX / SHARDS;
 const ROOMS_BYTES_MAX: usize = SHARD_BYTES_MAX / 16;
 const MESSAGES_BYTES_MAX: usize = SHARD_BYTES_MAX - ROOMS_BYTES_MAX;
-/// Larger pages bypass the cache. Their readers scan a room once and would only evict messages that others read
-/// repeatedly.
+/// Pages with more messages than this bypass the cache. Clients that request such pages read through a room's history
+/// only once, so caching them would only evict messages that others read repeatedly.
 const PAGE_MESSAGES_MAX: usize = 100;
-/// The maximum number of bytes copied from the cache into one page. The rest is read from the state, so that a large
-/// page is detected and moved off the worker threads.
+/// The maximum number of bytes copied from the cache into one page of history. The rest is read from the state, because
+/// only bytes read from the state count towards detecting a large read and moving it off the runtime's worker threads.
 const COPIED_BYTES_MAX: usize = 256 << 10;
 /// The estimated map and allocator overhead of each cached message or room.
 const OVERHEAD_BYTES: usize = 128;

@@ -115,7 +115,7 @@ impl Table {
     /// Finishes the router. An unknown path gets 404, and a known path with an unsupported method gets 405.
     fn finish(self) -> Router {
         let no_route = |_: Call| async { Err(Problem::new(Kind::NoRoute, "there is no such path")) };
-        // axum adds `Allow`.
+        // axum adds the `Allow` header to this 405 response.
         let no_method = |call: Call| async move {
             Err(Problem::new(
                 Kind::MethodNotAllowed,

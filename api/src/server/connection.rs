@@ -55,8 +55,9 @@ enum Protocol {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
-    /// Waiting for a head or receiving one. The time-out runs from the accept, or from the head's first byte. It
-    /// applies to a connection's first request in every protocol.
+    /// The connection is waiting for a request head (the request line and headers) or receiving one. The time-out
+    /// starts when the connection is accepted or, for later requests, at the head's first byte. It applies to a
+    /// connection's first request in every protocol.
     Head,
     /// Between requests.
     Idle,
@@ -66,7 +67,8 @@ enum Phase {
 const FLOOD: &str = "idle_flood";
 
 impl State {
-    /// Only HTTP/2 can flood an idle connection; HTTP/1 is covered by the limit on a head's size.
+    /// Returns whether the client has sent too many bytes while no request was active. Only HTTP/2 needs this check,
+    /// because in HTTP/1 the size limit for request headers bounds those bytes.
     fn is_flood(&self) -> bool {
         self.requests == 0 && self.protocol == Protocol::Http2 && self.idle_bytes > IDLE_BYTES_MAX
     }
@@ -108,7 +110,8 @@ impl Activity {
             return;
         }
         state.idle_bytes = state.idle_bytes.saturating_add(bytes.len());
-        // The start of an HTTP/2 head cannot be detected here, so HTTP/2 stays idle between requests.
+        // Only HTTP/1 switches to `Phase::Head`. In HTTP/2, the start of a request's headers cannot be detected here,
+        // so the connection stays `Idle` between requests.
         if state.phase == Phase::Idle && state.protocol == Protocol::Http1 {
             (state.phase, state.since) = (Phase::Head, Instant::now());
         }
@@ -119,8 +122,8 @@ impl Activity {
         self.state().is_flood().then_some(FLOOD)
     }
 
-    /// Marks a request as active once its head is complete. It stays active until the guard, which belongs in the
-    /// response body, is dropped.
+    /// Marks a request as active once its headers have arrived. It stays active until the returned guard is dropped, so
+    /// the caller should store the guard in the response body.
     pub(crate) fn request(self: &Arc<Self>) -> ActiveRequest {
         let mut state = self.state();
         state.requests += 1;

@@ -1,7 +1,8 @@
-//! Allows web pages of other origins to call a node (CORS). They need a token like any client; there are no cookies.
+//! Allows web pages of other origins to call a node (CORS). Such pages need a token like any client; there are no
+//! cookies.
 //!
-//! CORS is enabled only if accounts are enforced. Otherwise any page in a browser that can reach an open node could act
-//! as its administrator.
+//! CORS is enabled only if the node requires authentication. Otherwise any page in a browser that can reach the node
+//! could act as its administrator.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -151,8 +151,9 @@ fn keep_alive() -> TcpKeepalive {
 
 /// Sets `TCP_USER_TIMEOUT`, so that a lost client of a user feed is detected within 45 s.
 ///
-/// TCP sends no keep-alive probes while data, such as a bookmark, is unacknowledged. Without this time-out, the feed of
-/// a phone that lost its network would stay open for 15 minutes and suppress the user's push notifications.
+/// TCP sends no keep-alive probes while data, such as one of the feed's periodic `bookmark` events, is unacknowledged.
+/// Without this time-out, the feed of a phone that lost its network would stay open for 15 minutes. A user with an open
+/// feed gets no push notifications.
 fn set_user_timeout(_socket: &TcpStream) {
     #[cfg(target_os = "linux")]
     if let Err(error) = SockRef::from(_socket).set_tcp_user_timeout(Some(Duration::from_secs(45))) {
@@ -331,7 +332,8 @@ impl Upgrade {
 
 /// Waits until the connection has been idle, or a request's headers incomplete, for too long. Returns the reason.
 async fn wait_for_timeout(activity: &Activity, limits: &Limits) -> &'static str {
-    // The polling interval. A new deadline does not wake this loop, so it may be noticed this much later.
+    // The polling interval. This loop is not woken when the connection's deadline changes, so it may notice a new
+    // deadline up to one interval late.
     let look = limits.header_read_timeout / 4;
     loop {
         let now = Instant::now();
@@ -349,7 +351,8 @@ fn protocols(limits: &Limits) -> auto::Builder<TokioExecutor> {
     builder
         .http1()
         .timer(TokioTimer::new())
-        // `Activity` enforces this time-out instead, and also covers silent and idle connections.
+        // Disable hyper's time-out for reading headers. `Activity` enforces that time-out instead, and also covers
+        // silent and idle connections.
         .header_read_timeout(None)
         .max_headers(limits.header_count_max)
         .max_buf_size(limits.header_bytes_max);

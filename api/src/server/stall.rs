@@ -15,8 +15,8 @@ use tokio::time::Sleep;
 /// a vectored system call.
 const COALESCE_BYTES_MAX: usize = 2048;
 
-/// A callback through which a request changes its socket, which only the connection owns. It runs once, at the next
-/// flush.
+/// A callback that lets a request handler change the options of its socket, which the handler cannot access directly.
+/// The connection runs the callback once, at the next flush.
 pub(crate) type SocketCallback<S> = Arc<OnceLock<fn(&S)>>;
 
 /// A socket whose writes fail if they make too little progress for too long.

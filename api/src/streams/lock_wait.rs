@@ -1,6 +1,7 @@
-//! Tracks a request that is queued for a lock (a "wait"), on the node that received the request. The lock's queue is
-//! replicated, and the leader ends each wait. This module watches for the outcome. If the client disconnects, it
-//! abandons the wait, which removes the request from the queue.
+//! Tracks a request that is queued for a lock (a "wait"), on the node that received the request.
+//!
+//! The lock's queue is replicated, and the leader decides when each request gets the lock or times out. This module
+//! watches for that outcome. If the client disconnects, this module removes the request from the queue.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -42,7 +43,7 @@ pub(crate) struct Waiter {
     has_key: bool,
     /// The revision at which the request joined the lock's queue, once it is known.
     since: Option<Revision>,
-    /// The time until which the request may still reach the log.
+    /// The time until which the lock request may still reach the Raft log.
     in_transit_until: Instant,
     /// Whether the client has no response yet.
     is_waiting: bool,
@@ -206,8 +207,8 @@ pub(crate) async fn wait_for_outcome(
         hints.mark_unchanged();
         let options = ReadOptions {
             deadline: deadline.min(Instant::now() + service.limits.request_timeout),
-            // A single log entry grants or drops a queued lock request. So a local read is enough, once this node's
-            // state contains the request.
+            // A single Raft log entry decides whether a queued request gets the lock or is dropped. So a local read is
+            // enough, once this node's state contains the request.
             level: Level::Local,
             min_position: Some(position),
         };

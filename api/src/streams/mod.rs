@@ -1,4 +1,5 @@
-//! Responses that stay open: the stream of a room (`feed`), the user feed, WebSockets, watches and waits for a lock.
+//! Responses that stay open: the stream of a room (`feed`), the feed of all of a user's events, WebSockets, streams
+//! that watch one object, and requests that wait for a lock.
 
 pub(crate) mod feed;
 pub(crate) mod lock_wait;

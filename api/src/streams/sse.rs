@@ -79,7 +79,8 @@ pub(crate) fn bookmark(frames: &mut BytesMut, room: &str, position: Position) {
     );
 }
 
-/// Appends the event for a deleted room, when the deletion was detected in the state and not from an event.
+/// Appends the event for a deleted room. This is used when a query finds that the room is gone, instead of returning
+/// the deletion as one of the room's changes.
 pub(crate) fn deleted(frames: &mut BytesMut, room: &str, state: Position) {
     let notice = EventData {
         facts: vec![("deleted", FieldValue::Flag(true))],

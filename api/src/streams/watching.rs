@@ -30,7 +30,8 @@ pub(crate) const DESCRIPTION: &str = "Server-Sent Events. Sends the current stat
 /// The delay before a stream retries a read that the node could not serve.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// Receives hints that a topic has changed. Create it before the first read, so that no change is missed.
+/// Receives notifications that the watched object may have changed. Create it before the first read, so that no change
+/// is missed.
 pub(crate) struct Watch {
     hints: watch::Receiver<u64>,
     end: BoxFuture<'static, ()>,

@@ -50,8 +50,8 @@ pub(crate) struct MemoryReplica {
     /// The number of reads that `reads_held` is holding back.
     pub(crate) reads_waiting: AtomicUsize,
     gossip: broadcast::Sender<Bytes>,
-    /// Whether notifications and hooks are sent. Off by default, because their senders would consume the injected
-    /// errors that are meant for requests.
+    /// Whether notifications and hooks are sent. Off by default, because the tasks that send them would consume the
+    /// injected errors that are meant for requests.
     pub(crate) notifies: AtomicBool,
     /// Every write with its options, as the replica received it. `reads` has the options of every read.
     pub(crate) writes: Mutex<Vec<(Envelope, WriteOptions)>>,
@@ -137,7 +137,8 @@ impl MemoryReplica {
         self.state.lock().unwrap().snapshot()
     }
 
-    /// Returns the search index. The first call starts it, with disk space for `steps` indexing steps.
+    /// Returns the search index, and starts it on the first call. It reports a full disk after it has indexed `steps`
+    /// batches of messages.
     pub(crate) fn index(&self, steps: u64, change: impl FnOnce(&mut Options)) -> &TestIndex {
         self.index
             .get_or_init(|| TestIndex::new(self.state.clone(), steps, change))
@@ -155,7 +156,7 @@ impl MemoryReplica {
         }
     }
 
-    /// Advances the replicated clock and applies a tick, which removes expired items.
+    /// Advances the replicated clock and applies the periodic tick command, which removes expired items.
     pub(crate) fn advance(&self, ms: u64) {
         self.elapsed_ms.fetch_add(ms, Ordering::Relaxed);
         self.apply_as_root([Command::Tick(Tick)]);
@@ -236,7 +237,7 @@ impl MemoryReplica {
         held.subscribe().wait_for(|held| !held).await.unwrap();
     }
 
-    /// Applies the envelopes as one entry, and notifies the watchers of the changed topics.
+    /// Applies the commands as one log entry, and notifies the watchers of everything that changed.
     fn apply(&self, envelopes: Vec<Envelope>) -> Vec<Outcome> {
         let mut state = self.state.lock().unwrap();
         let mut overlay = Overlay::new(state.clone());

@@ -49,7 +49,7 @@ impl TestIndex {
         self.folder.path().join("search")
     }
 
-    /// Simulates disk space for only this many more indexing steps or merges.
+    /// Simulates a disk that is full after the index has written this many more batches of messages or merges.
     pub(crate) fn allow_steps(&self, steps: u64) {
         self.source.steps.store(steps, Ordering::Relaxed);
     }

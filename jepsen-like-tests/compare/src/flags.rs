@@ -55,7 +55,7 @@ pub(crate) struct Run {
     /// Number of rounds. Each system runs once per round, and the report shows the medians
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=ROUNDS_MAX))]
     pub(crate) rounds: u64,
-    /// How long to measure each workload, such as 8, 2.5, 500ms or 1m
+    /// How long to measure each workload, such as 500ms, 2.5s or 1m. A number without a unit means seconds
     #[arg(long, value_name = "TIME", default_value = "8s", value_parser = parse_time)]
     pub(crate) duration: Duration,
     /// How long to run each workload before measuring it
@@ -95,7 +95,7 @@ pub(crate) struct Run {
     /// Path of `postgres`, with `initdb` next to it [default: from the PATH, or else Debian's newest]
     #[arg(long, value_name = "FILE", env = "COMPARE_POSTGRES")]
     pub(crate) postgres: Option<PathBuf>,
-    /// The commit that was built, to be named in the report
+    /// Git commit from which `quorate` was built. It is only shown in the report
     #[arg(long, value_name = "TEXT", env = "COMPARE_COMMIT")]
     pub(crate) commit: Option<String>,
 }

@@ -31,7 +31,7 @@ pub(crate) type Core = Arc<NodeCore<MemoryState>>;
 const PEER_PORT: u16 = 7200;
 /// The free space that a simulated disk reports. No simulation comes close to using it.
 const FREE_BYTES: u64 = 1 << 40;
-/// Small enough that nodes occasionally purge their logs during a simulation.
+/// The size limit of the Raft log. It is small enough that nodes occasionally purge their logs during a simulation.
 const LOG_BYTES_MAX: u64 = 16 << 10;
 /// The time-out of an operator request. The simulation continues without waiting for the result.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -172,7 +172,8 @@ impl Node {
         while let Some(order) = given.recv().await {
             tokio::spawn(execute(core.clone(), order));
         }
-        // Not reached while the node runs, because `self.orders` holds the sender. So `dir` stays open.
+        // This line keeps `dir` open until the node stops. The loop above does not end earlier, because `self.orders`
+        // holds the channel's sender.
         let _dir = dir;
         Ok(())
     }
@@ -227,7 +228,7 @@ impl Node {
             join: Vec::new(),
             log_bytes_max: LOG_BYTES_MAX,
             log_age_max_s: 3600,
-            // Short, so that the journal is trimmed while leaders fail.
+            // Keep the journal of room events only briefly, so that old events are deleted during the faults too.
             journal_age_max_s: 8,
             journal_changes_max: 1 << 20,
             disk_free_min: 1,

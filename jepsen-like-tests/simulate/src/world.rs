@@ -134,7 +134,8 @@ struct World {
     settings: Settings,
     rng: ChaCha8Rng,
     sim: Sim<'static>,
-    /// The start time of the current step, used as the history's clock.
+    /// The start time of the current simulation step. It is the timestamp of all client operations that are recorded
+    /// during the step.
     time_ns: Arc<AtomicU64>,
     dir: TempDir,
     stage: Arc<ClientState>,
@@ -576,7 +577,8 @@ impl World {
         self.until("all voters have applied the same entries", Self::all_caught_up)?;
         if round_trip_ms(self.seed) > 0 {
             self.check_idle()?;
-            // The leader has appended tick commands in the meantime.
+            // The leader has appended periodic clock (tick) commands during the idle check, so wait for the voters to
+            // apply them.
             self.until("all voters have caught up again", Self::all_caught_up)?;
         }
         Ok(())

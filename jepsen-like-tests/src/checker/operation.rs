@@ -119,7 +119,7 @@ pub struct Drain<'a> {
 #[derive(Debug, Clone)]
 pub enum RoomContents<'a> {
     Page(Page<'a>),
-    /// The same contents as on another node, whose page is in the history.
+    /// The room has the same contents as on node `node`, whose messages are recorded in full.
     SameAs {
         node: u64,
         hash: &'a str,

@@ -296,7 +296,8 @@ fn diverged(pages: &[(u64, &Page)]) -> Vec<Violation> {
     others.iter().filter_map(differs).collect()
 }
 
-/// Returns the gaps in a page's seqs. The first seq should be `begin + 1`.
+/// Returns a violation for each place where the seqs of `page` are not consecutive. The first seq should be `begin +
+/// 1`.
 fn gaps(index: Option<u64>, begin: u64, page: &Page) -> Vec<Violation> {
     let befores = std::iter::once(begin).chain(page.iter().map(|(seq, _)| *seq));
     let steps = befores.zip(page.iter().map(|(seq, _)| *seq));

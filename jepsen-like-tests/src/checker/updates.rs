@@ -118,7 +118,7 @@ fn check_counter(name: &str, counter: &Counter, judgement: &mut Findings) -> Res
         "counter {name} was never drained (read at the end of the run)"
     );
     let end = counter.end.unwrap_or_default();
-    // Allow for the lost updates that were reported above.
+    // Add the lost updates that were reported above, so that they are not reported a second time.
     if end + counter.lost() < *acknowledged {
         judgement.report_violation(format_args!(
             "counted too little: {name} ends at {end}, and {acknowledged} additions were acknowledged"

@@ -11,7 +11,8 @@ const LIBRARIES: [&str; 2] = [
 pub(super) const WALL_CLOCK_ONLY_ENV: [&str; 3] = [
     "DONT_FAKE_MONOTONIC=1",
     "FAKETIME_DONT_FAKE_MONOTONIC=1",
-    // Only versions newer than Debian 12's support this. For older ones, see `clean_up_after`.
+    // This setting stops libfaketime from creating shared memory files, but only in versions newer than Debian 12's.
+    // With older versions, `clean_up_after` removes the files.
     "FAKETIME_DISABLE_SHM=1",
 ];
 

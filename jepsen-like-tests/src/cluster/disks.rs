@@ -14,8 +14,8 @@ use tempfile::TempDir;
 
 use super::process::{killed_with_parent, spawn};
 
-/// The keeper's script. It mounts the disks, prints `mounted`, and sleeps to keep the namespace alive. Its arguments
-/// are the size and then the folders.
+/// The script of the process that keeps the mount namespace alive. It mounts the disks, prints `mounted`, and sleeps.
+/// Its arguments are the size and then the folders.
 const KEEPER: &str = r#"
 size=$1; shift
 for folder in "$@"; do mount -t tmpfs -o "size=$size" quorate-test "$folder" || exit 1; done
@@ -106,7 +106,8 @@ impl SmallDisks {
 
 impl Drop for SmallDisks {
     fn drop(&mut self) {
-        // Both calls fail only if the keeper is already gone. The mounts disappear with the namespace's last process.
+        // Both calls fail only if the process that holds the namespace open has already exited. The mounts disappear
+        // with the namespace's last process.
         let _ = self.keeper.kill();
         let _ = self.keeper.wait();
     }

@@ -97,8 +97,8 @@ impl Flow {
         *self.impairment.write().expect("no holder of this lock panics") = weather;
     }
 
-    /// Subtracts forwarded bytes from the allowance, and cuts the flow when it is used up. The default allowance is too
-    /// large to run out.
+    /// Subtracts forwarded bytes from the number that may still pass, and blocks this direction of the link when none
+    /// remain. By default, that number is too large to run out.
     fn count_forwarded(&self, bytes: usize) {
         let bytes = bytes as u64;
         let before = self

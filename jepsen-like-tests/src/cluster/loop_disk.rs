@@ -250,7 +250,7 @@ mod tests {
         filler.sync_all().expect("the disk works");
         drop(filler);
         disk.free_space();
-        // Cut the power before the deletion reaches the disk.
+        // Simulate a power loss before the deletion of the filler file reaches the disk.
         disk.shut_down().expect("ext4 can be shut down");
         disk.remount().expect("nobody has files open");
         fs::write(disk.mount_point().join("file"), vec![0; 8 << 20]).expect("there is room again");

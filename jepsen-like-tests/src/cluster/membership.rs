@@ -26,7 +26,8 @@ pub struct NewNode {
     args: Vec<String>,
 }
 
-/// The address slot that a new node uses.
+/// Selects which IP address of the cluster's address block a new node uses. The addresses are numbered, and each number
+/// is called a slot.
 #[derive(Debug, Clone, Copy)]
 enum Slot {
     /// The slot with the same number as the node's id.

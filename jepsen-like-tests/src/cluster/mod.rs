@@ -211,7 +211,7 @@ impl Options {
         folder.prefix("quorate-torture-");
         let mut serve_args = self.serve_args;
         if namespaces.is_some() {
-            // This is safe, because only this run can reach the isolated network.
+            // `--insecure-listen` is safe here, because only this run can reach the isolated network.
             serve_args.push("--insecure-listen".to_owned());
         }
         if self.receiver {
@@ -279,14 +279,15 @@ impl Options {
 /// One node of a cluster, running or not.
 #[derive(Debug)]
 pub struct Node {
-    /// The node's slot in the address block. It equals the node's id, unless the node reuses another slot.
+    /// The index of the node's IP address in the cluster's address block. It equals the node's id, unless the node
+    /// reuses another address.
     slot: u64,
     address: SocketAddr,
     url: String,
     data: PathBuf,
     process: Process,
     levers: Option<Preloads>,
-    /// Declared after `process`, so that it is dropped after it.
+    /// This field is declared after `process`, so that the disk is dropped after the process.
     disk: Option<LoopDisk>,
 }
 
@@ -341,7 +342,8 @@ pub struct Cluster {
     /// `None` if TLS is off.
     certificates: Option<Certificates>,
     folder: TempDir,
-    /// The disk that holds `folder` in an isolated cluster.
+    /// The disk that holds `folder` if the cluster is isolated, which means that its nodes have their own network
+    /// namespaces and disks.
     _work_disk: Option<LoopDisk>,
     disks: Option<SmallDisks>,
     clocks: BTreeMap<u64, SkewedClock>,
@@ -381,7 +383,8 @@ impl Cluster {
         }
     }
 
-    /// Creates a node on the addresses of `slot`, with `args` in addition to the common arguments. Does not start it.
+    /// Creates a node, but does not start it. `slot` is the number that selects its addresses from the cluster's
+    /// address block. `args` are added to the common arguments.
     fn make_node(&self, id: u64, slot: u64, args: &[String]) -> Result<()> {
         let disk = match &self.namespaces {
             Some(_) => Some(LoopDisk::create(
@@ -462,7 +465,7 @@ impl Cluster {
         }
     }
 
-    /// Puts a proxy in front of the node, if links are breakable.
+    /// Puts a proxy in front of the node, if the cluster was configured to let tests break the links between nodes.
     async fn link(&self, id: u64, slot: u64) -> Result<()> {
         match (&self.network, &self.namespaces) {
             (Some(network), Some(namespaces)) => {

@@ -1,5 +1,6 @@
-//! Simulates the machines of an isolated cluster. Each node slot gets a network namespace with an address on a bridge.
-//! Real packets travel between the namespaces, so real packets can be dropped.
+//! Simulates separate machines for the nodes of a cluster. Each slot (a numbered set of addresses that one node
+//! occupies) gets a network namespace with an address on a bridge. Real packets travel between the namespaces, so real
+//! packets can be dropped.
 //!
 //! A namespace belongs to a slot, not to a node: a node that takes over another node's addresses also takes over its
 //! namespace.
@@ -34,7 +35,7 @@ pub(super) struct Namespaces {
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum DropRule {
     From(IpAddr),
-    /// This fraction of all packets, chosen at random, from any sender.
+    /// Drop this fraction of all packets, chosen at random, from any sender.
     Fraction(f64),
 }
 

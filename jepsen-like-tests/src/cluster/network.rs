@@ -23,7 +23,7 @@ use crate::wait::eventually;
 
 type Flows = Arc<RwLock<BTreeMap<(u64, u64), Arc<Flow>>>>;
 
-/// The id of the node that currently occupies each slot.
+/// Maps each slot (a numbered set of addresses) to the id of the node that currently uses it.
 type Occupants = Arc<RwLock<BTreeMap<u64, u64>>>;
 
 #[derive(Debug)]
@@ -113,8 +113,8 @@ impl Network {
             .insert(slot, id);
         let mut flows = self.flows.write().expect("no holder of this lock panics");
         let others: BTreeSet<u64> = flows.keys().map(|(from, _)| *from).collect();
-        // Include the flow from the node to itself. It carries no traffic, but it makes the first node appear in the
-        // map.
+        // Also add a flow from the node to itself. That flow carries no traffic, but without it the first node would
+        // not appear in `flows`, and later nodes would not find it.
         for other in others.into_iter().chain([id]) {
             for key in [(id, other), (other, id)] {
                 flows.insert(key, Flow::new());
@@ -179,7 +179,8 @@ impl Network {
         self.flow(from, to).reset();
     }
 
-    /// Adds a counted cut, so that cuts can overlap. Each one is undone by one [`Network::release`].
+    /// Blocks traffic from `from` to `to`. Such cuts are counted, so they can overlap: each call is undone by one call
+    /// to `remove_cut`.
     pub(super) fn add_cut(&self, from: u64, to: u64) {
         self.flow(from, to).hold();
     }
@@ -227,7 +228,8 @@ fn flow(flows: &Flows, from: u64, to: u64) -> Option<Arc<Flow>> {
 enum Caller {
     /// Ask the kernel which process opened the connection.
     Traced(Diallers),
-    /// It is always the node in this slot, because the proxy runs in that slot's namespace.
+    /// The node in this slot opened the connection. No other node can have, because the proxy runs in that slot's
+    /// network namespace.
     At(u64),
 }
 
@@ -332,7 +334,8 @@ async fn proxy(listener: TcpListener, links: ProxyConfig) {
                         }
                     });
                 }
-                // The peer hung up before it was accepted, or descriptors ran out for a moment.
+                // `accept` failed because the peer had already hung up, or because file descriptors ran out for a
+                // moment. Try again.
                 Err(_) => tokio::task::yield_now().await,
             },
             Some(_) = connections.join_next() => {}

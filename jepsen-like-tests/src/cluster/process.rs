@@ -148,7 +148,8 @@ impl Drop for Process {
     fn drop(&mut self) {
         let child = self.child.get_mut().unwrap_or_else(|poisoned| poisoned.into_inner());
         if let Some(child) = child {
-            // Both fail only for a process that is already gone. SIGKILL ends a paused one too.
+            // Ignore errors: `kill` and `wait` fail only if the process is already gone. SIGKILL also ends a paused
+            // process.
             let _ = child.kill();
             let _ = child.wait();
             clocks::clean_up_after(child.id());

@@ -1,4 +1,5 @@
-//! Translates register operations for other checkers. Their compare-and-set compares values, while ours compares revs.
+//! Translates register operations for external checkers. Their compare-and-set compares values, while Quorate's
+//! compares revision numbers (revs).
 
 use std::collections::HashMap;
 
@@ -21,7 +22,8 @@ pub(super) fn name(f: &str) -> &str {
     f.strip_prefix(PREFIX).unwrap_or(f)
 }
 
-/// The value of each register at each rev. No value is written twice, so a rev and its value identify each other.
+/// The value of each register at each revision (rev). No value is written twice, so a rev and its value identify each
+/// other.
 #[derive(Debug, Default)]
 pub(super) struct Values<'a> {
     of: HashMap<(&'a str, u64), &'a Value>,

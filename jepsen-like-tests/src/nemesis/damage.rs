@@ -185,7 +185,7 @@ fn files(data: &Path) -> Vec<PathBuf> {
 
 /// Returns the file's class, for example `log/sst`. Each class is picked equally often, however many files it has.
 fn class(file: &Path) -> String {
-    // Uploads are spread over many folders.
+    // Treat all uploaded files as one class, although they are spread over many folders.
     if file.extension().is_some_and(|ending| ending == "file") {
         return "uploads".to_owned();
     }

@@ -12,8 +12,8 @@ use rand_chacha::ChaCha8Rng;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
 
-/// The free space that is left: half of the product's low-water mark. New writes are refused, but writes in flight
-/// still fit.
+/// The free space that is left on a filled disk: half of the minimum that a node requires. New writes are refused, but
+/// writes in flight still fit.
 const FREE_BYTES_LEFT: u64 = 128 << 20;
 
 pub(super) struct DiskFull;
@@ -37,7 +37,7 @@ impl Fault for DiskFull {
             return Ok(None);
         };
         let leader = cluster.leader_now().await;
-        // Skip claimed nodes, because their file system may be frozen or unmounted.
+        // Skip nodes that another fault has reserved, because their file system may be frozen or unmounted.
         let mut free = cluster.active_faults.unclaimed(cluster.ids());
         free.shuffle(rng);
         match leader.filter(|leader| free.contains(leader) && rng.random_bool(0.4)) {
@@ -54,7 +54,7 @@ impl Fault for DiskFull {
         for id in &free {
             cluster.fill_disk(*id, FREE_BYTES_LEFT)?;
         }
-        // Once the disks are full, other faults may kill these nodes or cut their power.
+        // Release the nodes now that their disks are full, so that other faults may kill them or cut their power.
         drop(claim);
         let (cluster, ids) = (cluster.clone(), free.clone());
         Ok(Some(ActiveFault {

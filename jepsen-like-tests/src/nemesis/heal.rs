@@ -151,8 +151,8 @@ pub(super) fn check_for_exit(cluster: &Cluster, id: u64) {
     });
 }
 
-/// Restarts the claimed nodes whenever they exit, until they are ready or the time-out passes. Then releases the claim,
-/// which must be one that expects exits.
+/// Restarts the nodes that `claim` reserves whenever they exit, until they are ready or the time-out passes. Then
+/// releases them. `claim` must have been made with `ExitPolicy::Expected`.
 pub(super) async fn restart_until_ready(cluster: Arc<Cluster>, claim: Claim) -> Result<()> {
     for id in claim.ids() {
         // A time-out is not an error, because other faults may keep the node from becoming ready. A node that cannot

@@ -66,7 +66,8 @@ impl Fault for KillAll {
     }
 }
 
-/// Returns the fault for claimed nodes whose processes were killed. Healing it restarts them and releases the claim.
+/// Returns the active fault for the killed nodes that `claim` reserves. Healing the fault restarts the nodes and
+/// releases them for other faults.
 pub(super) fn killed(cluster: &Arc<Cluster>, what: String, claim: Claim, lasts: Duration) -> ActiveFault {
     let cluster = cluster.clone();
     ActiveFault {

@@ -52,7 +52,7 @@ impl MembershipChange {
     }
 
     /// Performs the change and returns the id of the new node, if there is one. The caller must hold the lock for
-    /// membership changes, and keep its claim on the old node until this returns.
+    /// membership changes, and keep the old node reserved (its `Claim`) until this returns.
     pub(super) async fn perform(self, cluster: &Arc<Cluster>, _change: &MembershipGuard) -> Result<Option<u64>> {
         let mut new = match self.add {
             true => Some(newcomer(cluster).await?),
@@ -171,11 +171,11 @@ impl MembershipChange {
 enum Step {
     Done,
     Again,
-    /// The newcomer cannot become a member any more.
+    /// The new node cannot become a member any more, because the cluster refused it for its non-empty data directory.
     Stranded,
 }
 
-/// Prepares a new node and claims it, so that no other fault starts or kills it.
+/// Prepares a new node and reserves it, so that no other fault starts or kills it.
 async fn newcomer(cluster: &Arc<Cluster>) -> Result<(NewNode, Option<Claim>)> {
     let newcomer = cluster.prepare_another().await?;
     let claim = cluster.active_faults.claim(&[newcomer.id()], ExitPolicy::Forbidden);

@@ -67,7 +67,7 @@ pub(super) async fn one(cluster: &Cluster, free: &[u64], rng: &mut ChaCha8Rng) -
     })
 }
 
-/// Picks unclaimed nodes as [`some`] does, and claims them.
+/// Picks nodes as [`some`] does, from those that no other fault has reserved, and reserves them for the calling fault.
 pub(super) async fn claim_some(
     cluster: &Arc<Cluster>,
     rng: &mut ChaCha8Rng,
@@ -119,8 +119,8 @@ pub(super) fn duration_between(rng: &mut ChaCha8Rng, least_ms: u64, most_ms: u64
     Duration::from_millis(rng.random_range(least_ms..=most_ms))
 }
 
-/// Returns the running, unclaimed nodes. Usually returns none if the largest possible minority is already claimed,
-/// because a cluster that rarely has a majority does too little work to reveal bugs.
+/// Returns the running nodes that no fault has reserved. Usually returns none if faults have already reserved the
+/// largest possible minority, because a cluster that rarely has a majority does too little work to reveal bugs.
 pub(super) fn free(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Vec<u64> {
     let all = cluster.ids();
     let minority = (all.len().saturating_sub(1)) / 2;

@@ -24,7 +24,7 @@ pub struct FaultRegistry {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The claimed nodes, and whether each one is expected to exit.
+    /// The nodes that a fault has reserved, and whether each one is expected to exit.
     claims: BTreeMap<u64, ExitPolicy>,
     /// The active kinds of faults that must not overlap with themselves.
     kinds: BTreeSet<&'static str>,
@@ -39,7 +39,7 @@ struct State {
     served_damage: Vec<String>,
 }
 
-/// Whether a claimed node's process is expected to exit.
+/// Whether the process of a node that a fault has reserved is expected to exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ExitPolicy {
     /// The fault stops the process, or accepts that it exits.
@@ -69,7 +69,8 @@ impl FaultRegistry {
         self.state.lock().expect("no holder of this lock panics")
     }
 
-    /// Claims all of these nodes. Claims nothing and returns `None` if one is already claimed or `ids` is empty.
+    /// Reserves all of these nodes for one fault. Reserves nothing and returns `None` if one of them is already
+    /// reserved or `ids` is empty.
     pub(crate) fn claim(&self, ids: &[u64], ends: ExitPolicy) -> Option<Claim> {
         let mut state = self.state();
         if ids.is_empty() || ids.iter().any(|id| state.claims.contains_key(id)) {
@@ -82,7 +83,7 @@ impl FaultRegistry {
         })
     }
 
-    /// Returns the nodes in `ids` that are not claimed.
+    /// Returns the nodes in `ids` that no fault has reserved.
     pub(crate) fn unclaimed(&self, ids: Vec<u64>) -> Vec<u64> {
         let state = self.state();
         ids.into_iter().filter(|id| !state.claims.contains_key(id)).collect()
@@ -117,8 +118,9 @@ impl FaultRegistry {
     /// `voters` would then be damaged, or if the set of voters is changing.
     pub(crate) fn try_mark_damaged(&self, id: u64, voters: usize) -> bool {
         let mut state = self.state();
-        // If no node is damaged, a change in progress is an ordinary one, which may alter the number of voters.
-        // Replacements of damaged nodes need no such check, because they wait for each other.
+        // If no node is damaged, a membership change in progress is not the replacement of a damaged node, so it may
+        // alter the number of voters. Replacements of damaged nodes need no such check, because they wait for each
+        // other.
         let others_change = state.damaged.is_empty() && self.changing.try_lock().is_err();
         let minority = (voters.saturating_sub(1)) / 2;
         if others_change || state.damaged.len() >= minority {

@@ -1,8 +1,8 @@
 //! Copies a node's data directory, lets the node continue, and then restores the copy. The node must never become ready
 //! again, and a new node replaces it.
 //!
-//! The copy is restored only after every other node has stored that the node got further than the copy. So any peer
-//! that the node contacts detects the rollback, whatever else is broken.
+//! The copy is restored only after every other node has recorded on disk that this node confirmed a log entry newer
+//! than the copy. So any peer that the node contacts detects the rollback, whatever else is broken.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ use crate::cluster::{Cluster, node_of};
 use crate::http::Call;
 use crate::wait::Deadline;
 
-/// The time-out for the other nodes to store the node's progress. If other faults prevent that, the copy is not
-/// restored.
+/// How long to wait until the other nodes have recorded that the node confirmed a log entry newer than the copy of its
+/// data directory. If other faults prevent that, the copy is not restored.
 const PROGRESS_STORED_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait for the node to be refused and exit. It is then replaced anyway, because a node that other faults
 /// have cut off cannot learn that it is refused.
@@ -90,7 +90,8 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
     replace(cluster, claim, "an older copy".to_owned()).await
 }
 
-/// Makes the node apply an entry that is newer than its copy, and waits until all other nodes have stored that it did.
+/// Makes the node apply a log entry that is newer than the copy of its data directory. Then waits until all other nodes
+/// have recorded on disk that the node has that entry.
 async fn wait_until_peers_store_progress(cluster: &Cluster, id: u64) -> Result<()> {
     let patience = Deadline::new("all other nodes store the node's progress", PROGRESS_STORED_TIMEOUT);
     let applied = loop {

@@ -15,8 +15,8 @@ pub const OCCURRENCES_MIN: u64 = 3;
 const WINDOW_NS: u64 = 10 * NS;
 /// The minimum length of the "during" window, because even an instantaneous fault has effects such as an election.
 const DURING_NS_MIN: u64 = 5 * NS;
-/// The minimum number of acknowledged writes in each of the windows before, during and after a fault, summed over all
-/// faults of a kind.
+/// The minimum number of acknowledged writes before, during and after faults. Each of these three counts is summed over
+/// all faults of one kind.
 const WRITES_MIN: u64 = 10;
 /// The minimum number of successful operations in a run.
 const OPERATIONS_MIN: u64 = 100;
@@ -31,7 +31,7 @@ pub struct Gate {
     pub why: String,
 }
 
-/// The settings of the run that the gates depend on.
+/// The settings of the run that determine the minimum requirements (gates) for a conclusive result.
 #[derive(Debug, Clone)]
 pub struct GateSettings<'a> {
     pub nodes: u64,
@@ -44,7 +44,7 @@ pub struct GateSettings<'a> {
 /// For each checker, the kinds of operations that it needs and how many of each the history has.
 pub type CheckerCounts<'a> = BTreeMap<&'a str, Vec<(&'static str, u64)>>;
 
-/// Evaluates all gates, using only data from the history.
+/// Checks each minimum requirement (gate) for a conclusive run, using only data from the history.
 pub fn gates(meant: &GateSettings, measures: &RunStats, spells: &[Period], judged: &CheckerCounts) -> Vec<Gate> {
     let mut gates = vec![enough_operations(measures), unknown(measures)];
     for kind in meant.kinds {
@@ -184,7 +184,7 @@ mod tests {
         }
     }
 
-    /// Returns the names of the gates that were not met.
+    /// Returns the names of the minimum requirements (gates) that the run did not meet.
     fn missed(kinds: &[&str], measures: &RunStats, spells: &[Period], judged: u64) -> Vec<String> {
         let kinds: Vec<String> = kinds.iter().map(|kind| (*kind).to_owned()).collect();
         let meant = GateSettings {
@@ -240,7 +240,7 @@ mod tests {
         let measures = measures(stalled);
         let reported = ["writes before, during and after kill"];
         assert_eq!(missed(&["kill"], &measures, &three_kills(), 5), reported);
-        // The same stalls are acceptable if the faults affect a majority.
+        // The same periods without acknowledged writes are acceptable if the faults affect a majority of the nodes.
         let mut spells = three_kills();
         spells
             .iter_mut()

@@ -10,7 +10,7 @@ use crate::checker::operation::{Outcome, operations};
 use crate::history::{Event, is_drain, is_write};
 
 const NS: u64 = 1_000_000_000;
-/// How long after a fault is healed a gap in writes is still attributed to it.
+/// For this long after a fault is healed, a period without acknowledged writes is still attributed to that fault.
 const AFTER_NS: u64 = 10 * NS;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -187,7 +187,8 @@ mod tests {
             healed_ns: Some(700_000_000),
             index: 0,
         };
-        // The gap lasts until the write at 1.9 s. The read at 1.6 s does not count, and the next gap is shorter.
+        // The longest period without acknowledged writes ends with the write at 1.9 s. The read at 1.6 s does not end
+        // it, and the next such period is shorter.
         assert_eq!(measures.gap_ns(&spell), 1_300_000_000);
         assert_eq!(measures.writes_between(0, NS), 1);
     }

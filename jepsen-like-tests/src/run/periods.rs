@@ -8,9 +8,10 @@ use serde_json::json;
 
 use crate::history::{Entry, Event, History, Process};
 
-/// The `f` of a deliberate fault-free period. Its value has the same format as a fault's.
+/// The operation name (`f`) in the history for a deliberate fault-free period. The event's value has the same format as
+/// a fault's.
 pub const QUIET: &str = "quiet";
-/// The `f` of the event that records the run's settings.
+/// The operation name (`f`) of the history event that records the run's settings.
 pub const SETTINGS: &str = "settings";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

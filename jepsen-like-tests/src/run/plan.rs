@@ -12,7 +12,8 @@ use rand_chacha::ChaCha8Rng;
 const SINGLE_ROUND_FAULTS: u64 = 3;
 /// The number of faults in a round with overlap.
 const OVERLAPPING_ROUND_FAULTS: u64 = 12;
-/// The plan's first random number stream. The clients use other streams of the same seed.
+/// The first ChaCha stream number that the fault plan uses for its random numbers. The clients use the same seed with
+/// other stream numbers.
 const PLAN_STREAM: u64 = 1 << 62;
 
 #[derive(Debug)]

@@ -80,7 +80,8 @@ impl Workload for Bank {
             .collect();
         let (entry, value) = (Entry::of(KEY, node), Some(json!(balances)));
         client.record(Kind::Invoke, OPEN, Entry { value, ..entry.clone() });
-        // This retries, because a new cluster accepts transactions only after its cluster version has been raised.
+        // Retry, because a new cluster refuses transactions until it has raised its cluster version, which enables
+        // newer features.
         retry_until_status(stage, node, Call::post("/v1/txn", &json!({ "then": puts })), 200).await?;
         client.record(Kind::Ok, OPEN, entry);
         Ok(())
@@ -113,7 +114,8 @@ impl Workload for Bank {
 }
 
 async fn work(mut client: Client) -> Result<()> {
-    // A position at which the accounts exist. Local reads need it, because a new or restarted node may be behind it.
+    // A position in the store's history at which the accounts exist. Local reads pass it as their minimum position,
+    // because a new or restarted node may not have the accounts yet.
     let mut opened = None;
     while !client.is_stopping() {
         match read(&mut client, &mut opened).await? {
@@ -125,7 +127,8 @@ async fn work(mut client: Client) -> Result<()> {
     Ok(())
 }
 
-/// Reads all accounts. Half of the reads are local, because a stale state must have the same total.
+/// Reads all accounts. Half of the reads use the node's local state, because the balances must add up to the same total
+/// even if that state is stale.
 async fn read(client: &mut Client, opened: &mut Option<String>) -> Result<Option<Vec<Record>>> {
     let node = client.node();
     let call = match opened {

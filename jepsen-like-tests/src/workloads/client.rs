@@ -26,7 +26,7 @@ const ANY_NODE_ONE_IN: u32 = 16;
 const BACK_OFF_MS: std::ops::Range<u64> = 20..100;
 /// The delay between two attempts in `retry_until_status`.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// How long preparing and draining wait for the cluster to be healthy.
+/// How long a workload's setup and its final reads wait for the cluster to be healthy.
 pub(super) const HEALTHY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The meaning of a response, according to the API's documentation.
@@ -58,8 +58,8 @@ pub(super) fn classify(answer: Result<Response, NoResponse>) -> Result<Reply> {
     }
 }
 
-/// Returns whether the response is a replay for a retried request. A replay shows the entity's current state, not its
-/// state right after the change.
+/// Returns whether the node recognised the request as a retry and did not apply it again. Such a response shows the
+/// entity's current state, not its state right after the change.
 pub(super) fn is_replayed(answer: &Response) -> bool {
     answer.header("Idempotency-Replayed") == Some("true")
 }

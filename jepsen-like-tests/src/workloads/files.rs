@@ -53,7 +53,8 @@ impl Workload for Files {
     }
 
     async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
-        // This retries, because a new cluster accepts files only after its cluster version has been raised.
+        // Retry, because a new cluster refuses uploads until it has raised its cluster version, which enables newer
+        // features.
         for node in stage.cluster.ids() {
             retry_until_status(stage, node, uploads::upload(b"the first"), 201).await?;
         }

@@ -44,7 +44,7 @@ pub struct RunContext {
 }
 
 impl RunContext {
-    /// Creates a stage with [`CLIENTS`] clients per workload.
+    /// Creates the context of a run, with [`CLIENTS`] clients per workload.
     pub fn new(cluster: Arc<Cluster>, history: Arc<History>, seed: u64) -> Arc<Self> {
         Self::with_clients(cluster, history, seed, CLIENTS)
     }
@@ -86,8 +86,8 @@ pub trait Workload: Send + Sync {
     /// Creates the rooms, users and locks that the clients use. Runs before the first fault.
     async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()>;
 
-    /// Returns the clients. Each one runs until the stage is stopping, whatever the cluster does. An error fails the
-    /// run: it means a bug in the workload, or a response that violates the API.
+    /// Returns the clients. Each one runs until `RunContext::is_stopping` returns `true`, whatever the cluster does. An
+    /// error fails the run: it means a bug in the workload, or a response that violates the API.
     fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>>;
 
     /// Records the final state of each node. Runs after the faults, when all nodes are healthy again.

@@ -19,8 +19,8 @@ use crate::checker::windows::Windows;
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response, encoded};
 
-/// The number of registers. It is small, so that clients conflict, but more than one, because all registers share one
-/// order of revs.
+/// The number of registers. It is small, so that clients conflict. It is more than one, because all registers take
+/// their revision numbers from one shared sequence.
 const REGISTERS: usize = 4;
 const CLIENTS: u64 = 6;
 /// The maximum pause between two operations, which leaves time for the other workloads.
@@ -193,8 +193,8 @@ impl User {
             Reply::Decided(answer) if answer.status == 200 => {
                 let (value, rev) = value_and_rev(&answer)?;
                 if value != text {
-                    // A replayed response shows the register's current state. The write was applied, but its rev is
-                    // unknown.
+                    // The response to a retried write shows the register's current state. So this write was applied,
+                    // but its revision is unknown.
                     anyhow::ensure!(
                         is_replayed(&answer),
                         "a write of {text:?} was answered with another value: {answer}"

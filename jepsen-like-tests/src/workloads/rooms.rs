@@ -54,7 +54,7 @@ impl Rooms {
         format!("{}-{lane}-{number}", self.prefix)
     }
 
-    /// Returns the lane's current room.
+    /// Returns the room that is currently in use in the sequence of rooms with the index `lane`.
     pub(super) fn room(&self, lane: usize) -> String {
         self.name(lane, self.lanes[lane].current.load(Ordering::Acquire))
     }
@@ -67,8 +67,8 @@ impl Rooms {
         Ok(())
     }
 
-    /// Switches the lane to a new room if `seq` shows that `room` is full. If the new room cannot be created, the next
-    /// client tries again.
+    /// Moves the sequence of rooms with the index `lane` to a new room, if the message number `seq` shows that `room`
+    /// is full. If the new room cannot be created, the next client tries again.
     pub(super) async fn rotate_if_full(&self, client: &mut Client, lane: usize, room: &str, seq: u64) -> Result<()> {
         let RoomSequence { current, switching } = &self.lanes[lane];
         if seq < ROOM_MESSAGES || self.room(lane) != room || switching.swap(true, Ordering::AcqRel) {
@@ -121,7 +121,8 @@ impl Rooms {
     }
 }
 
-/// Records one node's copy of a room. A copy that equals an earlier node's is recorded as a reference and a hash.
+/// Records one node's copy of a room in the history. If an earlier node had the same content, only that node's id and a
+/// hash are recorded.
 fn record_drain(
     stage: &RunContext,
     node: u64,
@@ -156,7 +157,7 @@ fn record_drain(
     }
 }
 
-/// Returns a position that covers all acknowledged writes.
+/// Returns a position in the store's history that is at or after all acknowledged writes.
 async fn position(stage: &RunContext) -> Result<String> {
     let first = *stage.cluster.ids().first().context("a cluster has nodes")?;
     let until = Instant::now() + POSITION_TIMEOUT;

@@ -1,5 +1,5 @@
-//! The `sessions` workload: clients switch between nodes and pass their last position along, so that any node may serve
-//! their reads from its local state.
+//! The `sessions` workload: clients switch between nodes, and send with each request the last position in the store's
+//! history that they have seen. So any node may serve their reads from its local state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,8 +22,8 @@ use crate::http::{Call, Response, encoded};
 const CLIENTS: u64 = 4;
 /// The number of keys of each kind: users, whose value is the display name, and rooms, whose value is the last message.
 const KEYS: u64 = 2;
-/// The maximum pause between two operations. It is shorter than a follower's lag can be, so that reads without a
-/// position would go back in time.
+/// The maximum pause between two operations. A follower can lag by more than this, so a read that sent no minimum
+/// position could return older data than the previous read.
 const THINK: Duration = Duration::from_millis(8);
 /// The number of operations in one session.
 const SESSION_OPERATIONS: u64 = 100;
@@ -237,7 +237,8 @@ async fn read(client: &mut Client, key: &Key, position: &mut Option<String>) -> 
             let (value, rev) = (Some(json!(value)), Some(rev));
             client.record(Kind::Ok, READ, Entry { value, rev, ..entry });
         }
-        // Without a position, the node's local state may be older than the key's creation.
+        // A 404 is valid if the read had no minimum position, because the node's local state may be older than the
+        // key's creation.
         Reply::Decided(answer) if answer.status == 404 && position.is_none() => {
             client.record_failure(READ, key.name(), Reply::Decided(answer));
         }

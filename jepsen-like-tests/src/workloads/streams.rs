@@ -30,7 +30,7 @@ const THINK: Duration = Duration::from_millis(40);
 const FRAMES_MAX: usize = 40;
 /// How long a connection may be silent before the client closes it, because its node may be paused.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
-/// The page size of the drain, which is the API's maximum.
+/// The number of messages per page in the final reads after the faults. It is the API's maximum.
 const DRAIN_PAGE: u64 = 500;
 /// The time-out for streaming one whole room after the faults. A few thousand events take seconds.
 const DRAINED_WITHIN: Duration = Duration::from_secs(60);
@@ -226,7 +226,8 @@ async fn write(mut client: Client) -> Result<()> {
                 }
                 client.record(Kind::Ok, f, Entry { seq, rev, ..entry });
             }
-            // This is expected if the message was already redacted, for example by a request with an unknown outcome.
+            // A 404 or 409 is expected if the message was already redacted, for example by a request with an unknown
+            // outcome.
             Reply::Decided(answer) if f != SEND && matches!(answer.status, 404 | 409) => {
                 client.record_failure(f, &room, Reply::Decided(answer));
             }
@@ -265,7 +266,8 @@ struct Subscriber {
     room: String,
     /// The position after the last received event.
     at: Cursor,
-    /// The positions of the events on the last connection, for rewinding.
+    /// The positions of the events received on the last connection. The subscriber sometimes resumes from one of them,
+    /// to receive events again.
     earlier: Vec<Cursor>,
 }
 
@@ -337,7 +339,8 @@ impl Subscriber {
                 refused.to_string()
             }
             Ok(Err(refused)) if matches!(refused.status, 429 | 503) => refused.to_string(),
-            // When resuming by seq, the node's local state may be older than the room's creation.
+            // A 404 is valid when resuming by message seq, because the node's local state may be older than the room's
+            // creation.
             Ok(Err(refused)) if refused.status == 404 => refused.to_string(),
             Ok(Err(refused)) => bail!("node {node} refuses the stream: {refused}"),
             Err(error) => {
@@ -400,8 +403,8 @@ fn is_disconnect(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.is::<reqwest::Error>()) || error.to_string().starts_with("no event within")
 }
 
-/// Parses an event, and returns it with the rev of its position. The rev is `None` for a message, because a message
-/// shows the rev of its last edit.
+/// Parses a stream event. Also returns the revision that marks the event's place in the stream. That is `None` for a
+/// message event, whose `rev` field is the revision of the message's last edit instead.
 fn frame_of(event: &stream::Event) -> Result<(Frame, Option<u64>)> {
     let number = |field: &str| event.data.get(field).and_then(Value::as_u64);
     let (seq, rev) = (number("seq"), number("rev"));

@@ -45,7 +45,8 @@ pub(super) fn started(node: u64, position: Position) -> Vec<u8> {
     out
 }
 
-/// Appends an `audit.gap` line: the journal between `after` and `position` has expired, so lines may be missing.
+/// Appends an `audit.gap` line. It says that the store no longer has the changes between `after` and `position`, so
+/// audit lines may be missing.
 pub(super) fn gap(out: &mut Vec<u8>, node: u64, after: Position, position: Position) {
     line(out, |line| {
         line.put("time", time(wall_ms()));

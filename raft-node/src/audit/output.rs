@@ -51,7 +51,7 @@ pub struct Output {
 }
 
 struct Job {
-    /// Whole lines.
+    /// The bytes to write, which consist of complete lines only.
     lines: Vec<u8>,
     sync: bool,
     /// Dropped when the job is done.

@@ -51,7 +51,8 @@ struct HeldBackup {
     unread: BTreeSet<u64>,
 }
 
-/// Reads the files of the checkpoint, followed by the uploaded contents that the checkpoint references.
+/// Reads the bytes of a backup: first the files of the database checkpoint, then the uploaded files that the checkpoint
+/// references.
 #[derive(Debug, Clone)]
 struct Reader {
     state: PieceReader,
@@ -128,7 +129,7 @@ impl Backups {
             unread: BTreeSet::new(),
         });
         drop(held);
-        // Drop it outside the lock, because dropping deletes files.
+        // Drop the evicted backup after releasing the lock, because dropping it deletes files.
         drop(gone);
         Ok(())
     }
@@ -317,7 +318,7 @@ mod tests {
         assert!(backups.reader("a", 1, now).is_some());
         backups.reserve_slot("d", now).unwrap();
         assert!(backups.reader("a", 1, now).is_none() && backups.reader("c", 1, now).is_some());
-        // A backup whose checkpoint fails frees its slot.
+        // If creating the checkpoint fails, the backup no longer counts towards `BACKUPS_MAX`.
         drop(SlotGuard {
             backups: &backups,
             id: "d",

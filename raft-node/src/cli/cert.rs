@@ -40,20 +40,20 @@ pub(crate) struct Cert {
     /// A node's id, and all host names and IP addresses at which it is reached, without ports
     #[arg(required_unless_present = "step", conflicts_with = "step", value_name = "ID=HOST,…", value_parser = node)]
     nodes: Vec<Node>,
-    /// The directory for the certificates and keys, including those of the authority
+    /// The directory for the certificates and keys, including those of the certificate authority
     #[arg(long, value_name = "DIR", default_value = "certs")]
     dir: PathBuf,
     /// The number of days for which node certificates are valid
     #[arg(long, value_name = "N", default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=i64::from(CA_DAYS)))]
     days: u32,
-    /// Replace the certificates and keys of the given nodes, using the existing authority
+    /// Replace the certificates and keys of the given nodes, using the existing certificate authority
     #[arg(long, conflicts_with = "step")]
     renew: bool,
-    /// Start replacing the authority: create a new one, which issues all further certificates. The old one stays
-    /// trusted
+    /// Start replacing the certificate authority: create a new one, which issues all further certificates. The old one
+    /// stays trusted
     #[arg(long, group = "step")]
     add_authority: bool,
-    /// Finish replacing the authority: remove the old one from ca.crt, and delete its key
+    /// Finish replacing the certificate authority: remove the old one from ca.crt, and delete its key
     #[arg(long, group = "step")]
     retire_authority: bool,
 }

@@ -125,7 +125,7 @@ enum Command {
     Read(receipts::Read),
     /// Show how far the members of a room have read
     Receipts(receipts::Receipts),
-    /// Show a page of a room's messages
+    /// Show a room's messages, one page at a time
     History(history::History),
     /// Search messages for words
     Search(search::Search),
@@ -136,7 +136,8 @@ enum Command {
     /// Acquire, renew and release locks, or run a command while holding one
     #[command(subcommand)]
     Lock(lock::Lock),
-    /// Run a command only while this process is the leader of a named election, or show the leader
+    /// Elect a leader among your own processes: run a command only while this process is the leader, or show the
+    /// current leader
     Elect(elect::Elect),
     /// Print every change to the store as it happens, in order
     Changes(changes::Changes),

@@ -33,7 +33,8 @@ pub(crate) struct Recover {
     /// Data directories of the surviving nodes
     #[arg(required = true, value_name = "DIR")]
     dirs: Vec<PathBuf>,
-    /// Write the data of the most up-to-date surviving node into this directory; without this option, only report
+    /// Write the data of the most up-to-date surviving node into this directory. Without this option, the command only
+    /// prints a report and changes nothing
     #[arg(long, value_name = "NEW-DIR")]
     into: Option<PathBuf>,
     /// Confirm that writes stored only on the lost nodes will be lost for good

@@ -84,7 +84,8 @@ impl<S: StateStore> NodeCore<S> {
             }
         };
         let (new_run, old_run) = tokio::join!(at_new_address, self.run_id_at(id, &member.peer_addr));
-        // Compare the run ids, because one process may answer at both addresses.
+        // One process may answer at both addresses. Compare the run ids, which differ between processes, to tell that
+        // case from a clone of the node.
         if let (Some(new_run), Ok(Some(old_run))) = (new_run?, old_run)
             && new_run != old_run
         {
@@ -122,8 +123,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Returns the run id of the process that answers as node `id` at this address, or `None` if its build reports
-    /// none.
+    /// Returns the run id of the process that answers as node `id` at this address. A run id is different for each
+    /// start of a node. Returns `None` if the node's build reports none.
     async fn run_id_at(&self, id: u64, peer_addr: &str) -> Result<Option<u128>, AdminRefusal> {
         let found = Connection::dial(peer_addr.to_owned(), &self.pool, id, Purpose::Bootstrap, DIAL_TIMEOUT).await;
         found

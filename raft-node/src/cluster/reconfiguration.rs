@@ -276,7 +276,8 @@ impl<S: StateStore> NodeCore<S> {
 
     pub(crate) async fn remove_node_as_leader(&self, id: u64) -> Result<AdminReply, AdminRefusal> {
         self.catch_up_as_leader().await?;
-        // Take the lock first. This waits for a running attempt to make the node a learner, which cannot be cancelled.
+        // Take the membership lock first. That waits for any running attempt to make this node a learner, because such
+        // an attempt cannot be cancelled.
         let _turn = self.changes.membership_lock.lock().await;
         let pending = {
             let mut shown = self.changes.progress();

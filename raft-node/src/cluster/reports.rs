@@ -136,7 +136,8 @@ impl<S: StateStore> NodeCore<S> {
             self.reports.update(peer, report.as_ref(), asked, applied);
             for (store, progress) in report.into_iter().flat_map(|report| report.confirmed) {
                 match store == self.book.store_id {
-                    // The result can be dropped, because the `refusal` module reacts to a failed check.
+                    // Ignore the result of `check_progress`. If it finds that this node has lost data that it had
+                    // confirmed, the `refusal` module handles that.
                     true => drop(self.book.confirmations.check_progress(peer, progress)),
                     false => self.book.confirmations.record(store, progress),
                 }

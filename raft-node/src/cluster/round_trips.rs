@@ -11,9 +11,10 @@ use crate::config::{Config, ROUND_TRIP_MS_MAX, Timers};
 /// The number of measurements kept per peer. Only the shortest counts, because a busy machine may have delayed the
 /// others.
 const SAMPLES_MAX: usize = 5;
-/// The minimum number of measurements for giving advice.
+/// The minimum number of measurements for a peer before the node warns that the round trip is too long.
 const SAMPLES_MIN: usize = 3;
-/// The round trip that the warning advises to configure is the measured one, rounded up to the next multiple of this.
+/// The warning about a long round trip recommends a value to configure. That value is the measured round trip, rounded
+/// up to the next multiple of this many milliseconds.
 const STEP_MS: u64 = 10;
 
 #[derive(Debug)]

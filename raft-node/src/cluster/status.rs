@@ -71,7 +71,7 @@ impl<S: StateStore> NodeCore<S> {
         self.reports.behind(now.log_id).map_or(Ok(()), Err)
     }
 
-    /// Returns why this member is behind or refused, as far as the member has reported it.
+    /// Returns why this member lags behind or is barred from the cluster, as far as the member has reported it.
     pub(crate) fn node_problem(&self, id: u64) -> Option<String> {
         let applied = self.applied.borrow().log_id;
         match id == self.book.id {

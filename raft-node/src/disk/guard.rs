@@ -11,7 +11,7 @@ use crate::peers::frame::MemberPoll;
 #[derive(Debug, Default)]
 pub struct DiskGuard {
     pub(super) own_low: AtomicBool,
-    /// The free bytes above the low-water mark at the last check.
+    /// How many bytes could be written, at the last check, before free space falls below the configured minimum.
     pub(super) spare: AtomicU64,
     /// Set on the leader when the voters with enough disk space are not a majority.
     majority_low: AtomicBool,
@@ -22,7 +22,7 @@ impl DiskGuard {
         self.own_low.load(Ordering::Relaxed)
     }
 
-    /// Returns whether `bytes` can be written without falling below the low-water mark.
+    /// Returns whether `bytes` can be written without free space falling below the configured minimum.
     pub fn has_room_for(&self, bytes: u64) -> bool {
         bytes <= self.spare.load(Ordering::Relaxed)
     }
@@ -31,14 +31,16 @@ impl DiskGuard {
         self.is_low() || self.majority_low.load(Ordering::Relaxed)
     }
 
-    /// Returns whether the leader must refuse this encoded envelope instead of proposing it. Commands that free space
-    /// are always allowed.
+    /// Returns whether the leader must refuse this encoded command for lack of disk space, instead of proposing it.
+    /// Commands that free space are always allowed.
     pub fn refuses(&self, command: &[u8]) -> bool {
-        // Let an undecodable command pass: apply refuses it with a more precise error.
+        // Do not refuse a command that cannot be decoded. The state machine refuses it later, with a more precise
+        // error.
         self.refuses_growth() && Envelope::decode(command).is_ok_and(|envelope| !envelope.command.traits().frees_space)
     }
 
-    /// Updates the guard from a member poll. Called on the leader.
+    /// Records whether a majority of `voters` has enough disk space, according to the members' status replies in
+    /// `survey`. Called on the leader.
     pub(crate) fn update_from_poll(&self, voters: &BTreeSet<u64>, survey: &MemberPoll) {
         // A voter that did not answer does not count as low on space. If a majority is unreachable, writes stop anyway.
         let is_low = |id: &&u64| matches!(survey.get(id), Some(Some(answer)) if answer.disk_low);
@@ -46,7 +48,7 @@ impl DiskGuard {
         self.set_majority(voters.len() - low <= voters.len() / 2);
     }
 
-    /// Clears the result of the member poll. Called on a node that does not lead.
+    /// Forgets what the other members reported about their disk space. Called on a node that is not the leader.
     pub(crate) fn clear_poll(&self) {
         self.set_majority(false);
     }

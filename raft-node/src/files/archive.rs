@@ -39,7 +39,8 @@ pub fn parse_header(head: &[u8]) -> Option<Content> {
     })
 }
 
-/// An index of each content's offset in the archive. It is kept on disk, because there may be millions of contents.
+/// An index of the offset at which each uploaded file's content lies in the archive. The index is kept on disk, because
+/// there may be millions of files.
 #[derive(Debug)]
 pub(crate) struct Archive {
     index: File,

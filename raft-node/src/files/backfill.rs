@@ -23,13 +23,13 @@ use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Request};
 use crate::raft::quorum::{each_has_quorum, has_quorum};
 
-/// How often the state is checked for new contents.
+/// How often the state is checked for newly uploaded files.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of file contents that this task copies in parallel. It is far below the node's limit on running copies,
 /// because replicating new uploads needs the rest.
 const COPIES_AT_ONCE: usize = 8;
-/// The minimum pause after a full scan. The pause is `RESCAN_PAUSE_FACTOR` as long as the scan took, up to
-/// `RESCAN_PAUSE_MAX`.
+/// The minimum pause after a full scan of the uploaded files. The pause is `RESCAN_PAUSE_FACTOR` times as long as the
+/// scan took, up to `RESCAN_PAUSE_MAX`.
 const RESCAN_PAUSE_MIN: Duration = Duration::from_secs(2);
 const RESCAN_PAUSE_MAX: Duration = Duration::from_mins(5);
 const RESCAN_PAUSE_FACTOR: u32 = 3;
@@ -39,13 +39,13 @@ pub(super) struct Completeness {
     /// The revision up to which this node is complete: every file content that the state referenced at this revision is
     /// either stored here or counts as lost.
     through: watch::Sender<Revision>,
-    /// Set when a read did not find a content.
+    /// Set when a read found that the content of an uploaded file is missing on this node.
     needs_rescan: AtomicBool,
     wake: Notify,
 }
 
 impl Completeness {
-    /// Requests a new scan of all contents.
+    /// Requests a new scan of all uploaded files, to fetch those that this node lacks.
     pub(super) fn request_rescan(&self) {
         self.needs_rescan.store(true, Ordering::Relaxed);
     }
@@ -60,7 +60,8 @@ impl Completeness {
     }
 }
 
-/// A scan of the contents, oldest first. It continues as new contents are added.
+/// The progress of a scan over the uploaded files that the state references, oldest first. The scan continues as new
+/// files are added.
 #[derive(Default)]
 struct Scan {
     after: Revision,

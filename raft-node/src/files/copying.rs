@@ -1,5 +1,5 @@
-//! Copies a content from other nodes to this one. Concurrent requests for the same content share one task, which
-//! continues even if they are cancelled.
+//! Copies the content of an uploaded file from other nodes to this one. Concurrent requests for the same content share
+//! one task, which continues even if the requests are cancelled.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -55,7 +55,7 @@ impl Copies {
 }
 
 impl<S: StateStore> Files<S> {
-    /// Copies a content at the request of node `from`, which received the upload.
+    /// Copies an uploaded file's content to this node at the request of node `from`, which received the upload.
     pub(super) async fn store_copy(self: &Arc<Self>, content: Content, from: u64) -> FileReply {
         match self.copy(content, from).await {
             Ok(()) => FileReply::Done,

@@ -1,5 +1,5 @@
-//! Background maintenance of stored contents. A node reads all of them to find damage while other nodes still have
-//! intact copies. It also removes the contents that the state does not reference.
+//! Background maintenance of the uploaded files on this node's disk. The node reads all of them, to find damage while
+//! other nodes still have intact copies. It also removes the files that the state does not reference.
 
 use std::io;
 use std::sync::Arc;
@@ -20,7 +20,8 @@ const CHECK_PAUSE: Duration = Duration::from_millis(16);
 /// The time from the end of one check to the start of the next.
 const CHECK_EVERY: Duration = Duration::from_hours(24);
 const SWEEP_EVERY: Duration = Duration::from_mins(30);
-/// How long an unreferenced content is kept. It may be an upload whose log entry has not been applied yet.
+/// How long an uploaded file is kept although the state does not reference it. It may be a new upload whose log entry
+/// has not been applied yet.
 const UNREFERENCED_GRACE: Duration = Duration::from_hours(1);
 const _: () = assert!(2 * REPLICATE_TIMEOUT_MAX.as_secs() <= UNREFERENCED_GRACE.as_secs());
 
@@ -40,7 +41,8 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    /// Reads every block. That is enough for repair, because a failed read causes the content to be fetched again.
+    /// Reads every block of every uploaded file. Reading is enough to repair damage, because a failed read causes the
+    /// file to be fetched again from another node.
     async fn check(&self) -> io::Result<()> {
         let mut after = Revision(0);
         loop {
@@ -59,8 +61,8 @@ impl<S: StateStore> Files<S> {
     }
 
     pub(super) async fn keep_sweeping(self: Arc<Self>) {
-        // Whether this node has caught up with the leader; no file is removed otherwise. The first pass only marks
-        // unreferenced contents, so it can run without a leader.
+        // Whether this node has caught up with the leader. No file is removed until it has. The first pass of the loop
+        // only marks the unreferenced files, so it can run without a leader.
         let mut is_current = false;
         let mut now = Instant::now();
         loop {
@@ -80,13 +82,14 @@ impl<S: StateStore> Files<S> {
     }
 }
 
-/// Returns whether an unreferenced content may be removed. A backup that began before the content was found
-/// unreferenced may still need it.
+/// Returns whether an uploaded file that the state does not reference may be removed. A running backup may still need
+/// the file if the backup began before the file was found unreferenced.
 fn is_due(unnamed_since: Instant, now: Instant, oldest_backup: Option<Instant>) -> bool {
     now - unnamed_since >= UNREFERENCED_GRACE && oldest_backup.is_none_or(|began| unnamed_since < began)
 }
 
-/// Removes the unreferenced contents that are due. Returns the total size of the stored contents before the removal.
+/// Removes the unreferenced uploaded files for which `is_due` returns true. Returns the total size of the stored files
+/// before the removal.
 fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> bool) -> io::Result<u64> {
     let mut total = 0;
     for first_byte in 0..=u8::MAX {

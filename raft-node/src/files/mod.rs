@@ -128,7 +128,7 @@ impl<S: StateStore> Files<S> {
         tokio::task::spawn_blocking(move || work(&dir)).await?
     }
 
-    /// Returns the next page of contents that the state references.
+    /// Returns the next batch of file contents that the state references, starting after revision `after`.
     async fn referenced_after(&self, after: Revision) -> io::Result<Vec<(Revision, Content)>> {
         let state = self.core.state.clone();
         let read = move |view: &dyn View| contents::after(view, SpaceId::MAIN, after, PAGE).map_err(io::Error::other);
@@ -142,7 +142,8 @@ impl<S: StateStore> NodeCore<S> {
         self.files.get()?.upgrade()
     }
 
-    /// Returns the revision at which the newest content was added, or `None` if the state references no content.
+    /// Returns the revision at which the newest uploaded file content was added, or `None` if the state references
+    /// none.
     pub(crate) fn newest_file(&self) -> Option<Revision> {
         let newest = self.state.read_once(|view| contents::newest(view, SpaceId::MAIN));
         // If the state cannot be read, return the highest possible revision, so that it is not mistaken for a state
@@ -151,7 +152,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-/// Visits every content that a state references.
+/// Calls `visit` for every uploaded file content that the state in `view` references.
 pub(crate) fn for_each_referenced(view: &dyn View, mut visit: impl FnMut(Content) -> io::Result<()>) -> io::Result<()> {
     let mut after = Revision(0);
     loop {
@@ -162,7 +163,7 @@ pub(crate) fn for_each_referenced(view: &dyn View, mut visit: impl FnMut(Content
     }
 }
 
-/// The API's interface to the files.
+/// The interface through which the HTTP API stores and reads uploaded files.
 pub(crate) struct Store<S: StateStore>(pub(crate) Arc<Files<S>>);
 
 impl<S: StateStore> FileStore for Store<S> {

@@ -1,5 +1,5 @@
-//! Reads each block of a content from any node that has it intact. So a content survives even if every copy is damaged,
-//! as long as the damage is in different blocks.
+//! Reads each block of an uploaded file from any node that has that block intact. So a file survives even if every copy
+//! is damaged, as long as the damage is in different blocks.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -29,7 +29,7 @@ pub(super) struct Missing {
 }
 
 impl<S: StateStore> Files<S> {
-    /// Streams a byte range of a content, with one block in memory at a time.
+    /// Streams a byte range of an uploaded file, with one block in memory at a time.
     pub(super) fn read(
         self: &Arc<Self>,
         content: Content,
@@ -38,7 +38,8 @@ impl<S: StateStore> Files<S> {
         self.read_from(self.core.book.id, content, range, 1)
     }
 
-    /// Streams a byte range of a content, asking node `first` first, with up to `at_once` blocks in flight.
+    /// Streams a byte range of an uploaded file, with up to `at_once` blocks in flight. Node `first` is asked before
+    /// the others.
     pub(super) fn read_from(
         self: &Arc<Self>,
         first: u64,

@@ -22,7 +22,8 @@ use crate::raft::quorum::each_has_quorum;
 /// The time that a majority gets to copy an upload. One second is added per MiB, up to `REPLICATE_TIMEOUT_MAX`.
 const REPLICATE_TIMEOUT_MIN: Duration = Duration::from_secs(30);
 pub(super) const REPLICATE_TIMEOUT_MAX: Duration = Duration::from_mins(30);
-/// How long a failing node is retried. One broken connection should not waste a long upload.
+/// How long the request to store a copy is retried on a node that keeps failing. Without retries, one broken connection
+/// could waste a long upload.
 const FAILING_MAX: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -38,8 +39,8 @@ impl From<CopyError> for PutError {
 impl<S: StateStore> Files<S> {
     pub(super) async fn upload(self: &Arc<Self>, mut pieces: Pieces<'_>) -> Result<Content, PutError> {
         let mut writer = self.on_disk(|dir| dir.begin()).await.map_err(CopyError::from)?;
-        // Reuse one buffer for the blocking disk writes. If the connection's small pieces were freed on that thread,
-        // they would pile up in the allocator: tens of MB per GiB.
+        // Copy the incoming pieces into one reused buffer for the blocking disk writes. If the small pieces themselves
+        // were freed on the blocking thread, they would pile up in the allocator: tens of MB per GiB uploaded.
         let mut buffer = Vec::new();
         while let Some(piece) = pieces.try_next().await.map_err(PutError::Source)? {
             buffer.extend_from_slice(&piece);
@@ -50,7 +51,8 @@ impl<S: StateStore> Files<S> {
             }
         }
         (writer, _) = self.write(writer, buffer).await?;
-        // Catch up first. A node that was cut off must not count a majority among voters that have since been replaced.
+        // Catch up with the leader first, to learn the current voters. Otherwise a node that was cut off could count a
+        // majority among voters that have since been replaced.
         self.core.catch_up().await?;
         let content = self.finish(writer).await?;
         let within = REPLICATE_TIMEOUT_MAX.min(REPLICATE_TIMEOUT_MIN + Duration::from_secs(content.bytes >> 20));

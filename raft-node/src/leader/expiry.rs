@@ -1,5 +1,5 @@
-//! Makes the leader propose a tick when something is due to expire. Expiry itself does not depend on ticks, but they
-//! notify the waiters of a lock and the streams of a session in time.
+//! Makes the leader propose a tick (a command that removes expired items) when something is due to expire. Items expire
+//! even without ticks. But ticks ensure that the waiters of a lock and the streams of a session are notified in time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,17 +15,21 @@ use crate::node::NodeCore;
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 use crate::raft::state_machine::AppliedState;
 
-/// A tick that is not committed within this time is proposed again. A duplicate tick is harmless.
+/// A tick (a command that removes expired items) is proposed again if it is not committed within this time. A duplicate
+/// tick is harmless.
 const TICK_TIMEOUT: Duration = Duration::from_secs(5);
-/// The delay after a tick that failed because there was no majority or the proposal queue was full.
+/// The delay before an expiry command (a tick) is proposed again, after it failed because there was no majority or the
+/// proposal queue was full.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
-/// How often a tick saves the replicated clock while a ttl is running: after 1/`CLOCK_STEPS` of the time until the next
-/// expiry, but at most once a second. A new leader resumes that clock from the last write. So without these ticks, a
-/// failover in an idle store would restart every ttl.
+/// Determines how often the leader stores the replicated clock, by proposing a tick command, while a ttl is running. It
+/// does so after 1/`CLOCK_STEPS` of the time until the next expiry, but at most once a second.
+///
+/// A new leader resumes that clock from the last write. So without these ticks, a failover in an idle store would
+/// restart every ttl.
 const CLOCK_STEPS: u64 = 16;
 const CLOCK_STEP_MS_MIN: u64 = 1000;
 
-/// Proposes ticks whenever this node leads.
+/// Proposes ticks (commands that remove expired items) whenever this node is the leader.
 pub async fn sweep_expired<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut next_expiry = core.next_expiry.clone();
     let mut leadership = core.raft.server_metrics();
@@ -55,8 +59,9 @@ async fn sleep_for(time: Option<Duration>) {
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Returns the time until the next tick is due, by this leader's clock. Returns `None` if nothing will expire or
-    /// this node does not lead. A call at the start of a leadership also starts that clock.
+    /// Returns the time until the next tick (a command that removes expired items) is due, by this leader's clock.
+    /// Returns `None` if nothing will expire or this node is not the leader. The first call after this node became
+    /// leader also starts that clock.
     fn until_next_expiry(&self, now: &AppliedState) -> Option<Duration> {
         if !self.leads() || now.version < LOCKS_SESSIONS_EDITS {
             return None;

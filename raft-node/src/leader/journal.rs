@@ -1,5 +1,8 @@
-//! Keeps the journal bounded (see `quorate_state_machine::feeds::journal`). The leader proposes how far to trim it. All nodes
-//! trim the same changes when they apply that command, regardless of their own settings.
+//! Limits the size and age of the journal, the stored list of recent changes that clients follow (see
+//! `quorate_state_machine::feeds::journal`).
+//!
+//! The leader proposes how far to trim the journal. All nodes remove the same changes when they apply that command,
+//! regardless of their own settings.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,12 +16,14 @@ use tokio::time::Instant;
 use crate::node::NodeCore;
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
-/// How often the journal's bounds are checked. A check costs about thirty reads.
+/// How often the leader checks whether the journal of recent changes exceeds its limits. A check costs about thirty
+/// reads.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// A proposal that is not committed within this time is repeated at the next check.
 const TRIM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How much of the journal is kept. A reader that falls further behind must start over.
+/// How much of the journal of recent changes is kept. A client that falls further behind cannot resume, and must start
+/// over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct JournalBounds {
     /// The maximum age of a change, measured on the replicated clock.
@@ -26,7 +31,7 @@ pub struct JournalBounds {
     pub changes_max: u64,
 }
 
-/// Trims the journal regularly whenever this node leads.
+/// Regularly removes the oldest entries from the journal of recent changes, whenever this node is the leader.
 pub async fn keep_journal_bounded<S: StateStore>(core: Arc<NodeCore<S>>, bounds: JournalBounds) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL.min(bounds.age_max / 8)).await;

@@ -1,7 +1,8 @@
-//! Drops the lock waiters of a node that is gone. A node normally drops a waiter when the waiter's connection closes. A
-//! dead node cannot do that, so the lock would be granted to one dead waiter after another, for one ttl each. Therefore
-//! the leader drops the waiters of a node that has been silent for a while, and a restarted node drops those of its
-//! earlier runs.
+//! Removes lock waiters (clients queued for a lock) whose node is gone.
+//!
+//! A node normally removes a waiter when the waiter's connection closes. A dead node cannot do that, so the lock would
+//! be granted to one dead waiter after another, for one ttl each. Therefore the leader removes the waiters of a node
+//! that has been silent for a while. A restarted node also removes the waiters from before its restart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +28,7 @@ const GONE_AFTER: Duration = Duration::from_secs(1);
 const DROP_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The leader's state for dropping the waiters of silent nodes.
+/// What the leader tracks in order to drop the lock waiters of nodes that do not answer.
 #[derive(Default)]
 pub(crate) struct AbsentNodes {
     /// The nodes that have waiters and do not answer, with the time since which each has been silent.
@@ -36,7 +37,7 @@ pub(crate) struct AbsentNodes {
 }
 
 impl AbsentNodes {
-    /// Processes a member poll, and starts dropping the waiters of a node that is gone.
+    /// Processes the members' status replies. Starts dropping the lock waiters of a node that is gone.
     pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
         // If no majority answers this leader, then it is the leader that is cut off, not the others.
         if !core.holds_lease() {
@@ -52,7 +53,8 @@ impl AbsentNodes {
         for node in homes.into_iter().filter(|node| !answers(node)) {
             let since = *self.silent.entry(node).or_insert_with(Instant::now);
             let busy = self.under_way.as_ref().is_some_and(|task| !task.is_finished());
-            // A node that has left the cluster will not return, so do not wait for it.
+            // A node that is no longer a member will not return, so drop its lock waiters without waiting for
+            // `GONE_AFTER`.
             if !busy && (since.elapsed() >= GONE_AFTER || !survey.contains_key(&node)) {
                 tracing::info!(node, "dropping the lock waiters of a node that is gone");
                 self.under_way = Some(tokio::spawn(drop_waiters_of_node(core.clone(), node)));
@@ -61,7 +63,7 @@ impl AbsentNodes {
     }
 }
 
-/// Drops the waiters of this node's earlier runs. Runs once, after startup.
+/// Drops the lock waiters that this node had before it restarted. Runs once, after startup.
 pub async fn drop_orphaned_waiters_at_start<S: StateStore>(core: Arc<NodeCore<S>>) {
     let (node, run) = (core.book.id, core.run);
     let mut applied = core.applied.clone();
@@ -72,7 +74,8 @@ pub async fn drop_orphaned_waiters_at_start<S: StateStore>(core: Arc<NodeCore<S>
     {
         return;
     }
-    // Catch up first, so that the state includes the waiters that earlier runs proposed.
+    // Catch up with the leader first, so that the state includes all lock waiters that this node proposed before it
+    // restarted.
     while core.catch_up().await.is_err() {
         if core.stopping.is_cancelled() {
             return;
@@ -111,8 +114,8 @@ async fn drop_waiters_of_node<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) 
     }
 }
 
-/// Drops the waiters of this node's earlier runs. The command may be forwarded to the leader and is retried until it is
-/// applied. That is safe, because it never affects the waiters of this run.
+/// Drops the lock waiters that this node had before it restarted. The command may be forwarded to the leader, and is
+/// retried until it is applied. That is safe, because it never affects the waiters of the current process.
 async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run: RunId) {
     let except = Some(run);
     let command = internal_command(Command::DropWaiters(DropWaiters { node, except }), INTERNAL_REQUEST_ID).encode();

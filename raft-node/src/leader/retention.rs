@@ -22,7 +22,7 @@ use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the rooms with a retention limit are checked.
 const TRIM_EVERY: Duration = Duration::from_secs(20);
-/// The number of such rooms that are checked per read.
+/// The number of rooms with a retention limit that are checked per read of the state.
 const ROOMS_AT_ONCE: usize = 1000;
 /// The number of messages that are scanned before the progress is saved.
 const MESSAGES_AT_ONCE: usize = 1000;

@@ -63,12 +63,13 @@ fn describe_blockers(wanted: u32, builds: &Builds) -> String {
 #[derive(Default)]
 pub(crate) struct VersionUpgrade {
     under_way: Option<JoinHandle<()>>,
-    /// The members that hold the version back, as last logged.
+    /// The last logged description of the members that keep the cluster version from being raised.
     last_logged: String,
 }
 
 impl VersionUpgrade {
-    /// Processes a member poll: starts an upgrade if one is possible, or else logs which members hold it back.
+    /// Processes the members' status replies. Starts raising the cluster version if that is possible, and otherwise
+    /// logs which members prevent it.
     pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
         let version = core.applied.borrow().version;
         let builds = builds(survey);
@@ -93,8 +94,8 @@ impl VersionUpgrade {
 }
 
 async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
-    // Hold the membership lock, so that no node that might lack the new version is added meanwhile. If the lock is
-    // taken, the next member poll tries again soon.
+    // Hold the membership lock, so that no node that might not support the new version is added meanwhile. If the lock
+    // is taken, give up: the leader tries again after its next poll of the members.
     let Some(_turn) = core.changes.try_lock_membership() else {
         return;
     };

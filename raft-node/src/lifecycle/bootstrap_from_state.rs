@@ -43,7 +43,7 @@ const EARLIEST_US: u64 = 1_577_836_800_000_000;
 const DAY_US: u64 = 24 * 3600 * 1_000_000;
 
 /// Starts a new epoch (the history of a new cluster, after a restore or recovery) in a stored state that no node is
-/// using. Afterwards the state has no applied log id.
+/// using. Afterwards the state records no Raft log entry as applied.
 pub fn begin_new_epoch<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
     let revision = state.read_once(|view| query::progress(view, SpaceId::MAIN))?.revision;
     let mut life = NewEpoch::at(first_revision_of_epoch(revision.0, begins_us));
@@ -67,7 +67,7 @@ fn first_revision_of_epoch(revision: u64, now_us: u64) -> u64 {
     }
 }
 
-/// The node that bootstraps a cluster from its state.
+/// The seed node: the one node that holds restored or recovered data, and bootstraps a new cluster from it.
 pub struct SeedNode {
     pub store_id: u128,
     pub run: u128,
@@ -323,7 +323,8 @@ mod tests {
         }
     }
 
-    /// Every start except the last one crashes after writing the first membership and before leaving the seed state.
+    /// Every start except the last one crashes midway: after the first membership is written, but while the directory
+    /// is still marked as a seed (the initial data of a new cluster).
     #[tokio::test]
     async fn a_cluster_whose_beginning_was_interrupted_begins_again() {
         let tmp = tempfile::tempdir().unwrap();

@@ -154,8 +154,8 @@ pub struct Recovered {
     pub files_lost: u64,
 }
 
-/// Creates the seed of a new cluster in `into`, from the survivor's state and log. Files are taken from any directory
-/// in `all`.
+/// Creates the initial data directory of a new cluster in `into`, from the state and log of `survivor`. Uploaded files
+/// are taken from any directory in `all`.
 pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_us: u64) -> anyhow::Result<Recovered> {
     let cluster = survivor.cluster_id.as_deref().unwrap_or("unknown");
     let from = format!("node {} of cluster {cluster}", survivor.node);

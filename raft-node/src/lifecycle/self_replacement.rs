@@ -141,8 +141,8 @@ pub(crate) async fn fetch_cluster_views(
         .collect())
 }
 
-/// Returns the other members at this peer address: the voter, and an unreachable learner from an earlier attempt to
-/// replace it.
+/// Returns the ids of the other members that have this peer address: the voter, and an unreachable learner left by an
+/// earlier attempt to replace that voter.
 pub(crate) fn predecessors(cluster: &Cluster, id: u64, peer_addr: &str) -> (Option<u64>, Option<u64>) {
     let others = || {
         cluster

@@ -46,8 +46,8 @@ use crate::peers::tls::Tls;
 use crate::peers::transport::{BoxListener, SharedTransport, Tcp};
 use crate::tasks::print_last_line;
 
-/// Extra time beyond the API's grace period for requests in progress, so that the API itself cancels them and then
-/// records them in the audit.
+/// How much longer shutdown waits than the API's grace period for requests in progress. The margin lets the API cancel
+/// those requests itself and record them in the audit log.
 const DRAIN_MARGIN: Duration = Duration::from_secs(2);
 /// The time after which an unfinished sync means that the disk hangs permanently. No working disk takes this long.
 const DISK_HANG_TIMEOUT: Duration = Duration::from_secs(30);
@@ -106,7 +106,8 @@ async fn run_as(
         file_quota_bytes: config.file_quota,
         ..Limits::default()
     };
-    // This must precede opening the stores, which size their use of file descriptors by the limit.
+    // Raise the open-file limit before opening the stores, because they use that limit to decide how many files to keep
+    // open.
     descriptors::fit_limits(&mut limits);
     crate::heap::limit_glibc_retention();
 
@@ -281,7 +282,8 @@ fn spawn_http(
     }
 }
 
-/// Serves HTTP on a copy of the listener, with separate metrics, until the returned guard is dropped.
+/// Serves HTTP while the node waits to bootstrap its cluster, until the returned guard is dropped. The server uses a
+/// duplicate of the listener's socket and its own metrics registry.
 fn serve_during_bootstrap(
     config: &Config,
     listener: &TcpListener,
@@ -531,8 +533,8 @@ impl Gauges {
         let lately = lines_dropped().saturating_sub(dropped.get());
         if lately > 0 {
             dropped.inc_by(lately);
-            // If this warning is dropped too, it counts as a dropped line and causes another warning. So the log's
-            // reader learns of every gap.
+            // If this warning is dropped too, it counts as a dropped line and causes another warning. So every loss of
+            // log lines is eventually reported.
             tracing::warn!(
                 lately,
                 total = dropped.get(),

@@ -52,7 +52,7 @@ pub type OnClusterId = Arc<dyn Fn(&str) -> anyhow::Result<()> + Send + Sync>;
 
 pub struct Parts<L, S> {
     pub store_id: u128,
-    /// The unique id of this run of the process.
+    /// The unique id of this process. It changes at every restart.
     pub run: RunId,
     pub wall: WallClock,
     pub transport: SharedTransport,
@@ -83,7 +83,8 @@ pub async fn start<L: LogStore, S: StateStore>(
     start_in(None, JoinMode::Added, config, peer_listener, parts, stop_peers).await
 }
 
-/// Like [`start`]. If `dir` is given, the node also stores its notes on peers there, and its refusal if it is refused.
+/// Like [`start`]. If `dir` is given, the node also stores there what it knows about its peers and, if it is barred
+/// from the cluster, the reason.
 pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     dir: Option<Arc<NodeDir>>,
     joining: JoinMode,

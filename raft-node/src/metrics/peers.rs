@@ -1,4 +1,5 @@
-//! Metrics of what a node has learned from its peers: refusals, clocks and names.
+//! Metrics about this node's peers: which are barred from the cluster, how far this node's clock is from theirs, and
+//! how many of their host names do not resolve.
 
 use prometheus::{Gauge, IntGauge, IntGaugeVec, Opts, Registry};
 use quorate_storage::state::StateStore;

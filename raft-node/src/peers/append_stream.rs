@@ -202,7 +202,8 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
 
     /// Writes the available requests to the socket, as far as the window allows.
     fn poll_send(&mut self, link: &mut AppendLink, cx: &mut Context<'_>) -> Result<(), StreamError> {
-        // An append that is being held back counts toward the limit on appends in flight.
+        // An append that only announces a commit may be held back in `held`. It still counts toward the limit on
+        // appends in flight.
         while self.in_flight.len() + usize::from(self.held.is_some()) < IN_FLIGHT_APPENDS_MAX {
             // Stop if the peer does not read, so that the write buffer stays bounded.
             if link.wire.poll_ready_unpin(cx)?.is_pending() {
@@ -235,10 +236,12 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
             self.send(link, &held)?;
         }
         let now = Instant::now();
-        // `begin` always sends a stream's first append, because openraft may be probing where the logs diverge.
+        // An append without entries only announces a commit, so it may be held back. This never delays a stream's first
+        // append, with which openraft may be probing where the logs diverge: `begin` always sends that one at once.
         if request.entries.is_empty() && request.prev_log_id == self.sent_upto {
             if self.pace.on_commit_notice(now) {
-                // If this append supersedes a held one, the hold timer keeps running.
+                // If this append replaces one that was already held back, do not restart the timer. So the delay stays
+                // within `HOLD_MAX`.
                 if !is_holding {
                     self.hold.as_mut().reset(now + HOLD_MAX);
                 }
@@ -297,7 +300,8 @@ struct Pace {
 }
 
 impl Pace {
-    /// Records a commit-only append, and returns whether to hold it.
+    /// Records an append that only announces a commit. Returns whether to hold it back, so that the next entry can
+    /// carry the commit instead.
     fn on_commit_notice(&mut self, now: Instant) -> bool {
         self.last_commit_notice = Some(now);
         self.is_close

@@ -75,7 +75,8 @@ pub(crate) type OwnState = (LogState, Option<LogId>);
 
 #[derive(Default)]
 pub(crate) struct Confirmations {
-    /// The progress of each member, by store id. The lock is held only for a look-up, never across an await.
+    /// The vote and log entry that each member has confirmed as synced, by store id (the id of its data directory). The
+    /// lock is held only for a look-up, never across an await.
     by_store: Mutex<BTreeMap<u128, Progress>>,
     /// Reads this node's own log and state. Unset until the node has a Raft log; until then every check passes.
     own: OnceLock<Box<dyn Fn() -> OwnState + Send + Sync>>,
@@ -135,8 +136,8 @@ impl Confirmations {
             && entries.any(|entry| !can_share_a_log(entry, committed))
         {
             // Ignore a leader whose vote is lower than this node's, because such a leader may legitimately lack the
-            // entry. This node's vote is read after the commit, so it is at least the vote of the leader that committed
-            // the entry.
+            // entry. This node's vote is read after its committed entry, so it is at least the vote of the leader that
+            // committed that entry.
             let own = self.own.get().map(|own| Progress::of_own(own())).unwrap_or_default();
             if (vote.term, vote.leader) >= (own.term, own.leader) {
                 let leader = vote.leader;

@@ -16,7 +16,8 @@ pub enum FileRequest {
         content: Content,
         block: u64,
     },
-    /// Asks whether the peer has all contents that the state referenced at this revision, except those that are lost.
+    /// Asks whether the peer has all uploaded files that the state referenced at this revision, except those that count
+    /// as lost.
     HasAll {
         revision: Revision,
     },

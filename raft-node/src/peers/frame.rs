@@ -36,7 +36,8 @@ pub const PROTOCOL_MIN: u32 = 2;
 pub const PROTOCOL_MAX: u32 = 4;
 /// The first protocol version in which a peer takes part in a failover.
 pub const PROTOCOL_FAILOVER: u32 = 3;
-/// The first protocol version in which a peer sends reports and checks that it still has what it confirmed.
+/// The first protocol version in which a peer answers `Report` requests, and checks that it still has the data that it
+/// confirmed as synced.
 pub const PROTOCOL_REPORTS: u32 = 4;
 
 const VERSION: u8 = 1;
@@ -55,7 +56,8 @@ pub enum Purpose {
     Bootstrap,
     /// Snapshots, for nodes that need entries that were purged from the log.
     Snapshot,
-    /// Gossip, which may be lost (see `gossip`). Used from cluster version 4 on.
+    /// Short-lived information such as typing and presence, which may be lost (see `gossip`). Used from cluster version
+    /// 4 on.
     News,
     /// The contents of users' files. Used from cluster version 4 on.
     Files,
@@ -133,7 +135,8 @@ pub enum Request {
         news: Vec<Blob>,
     },
     File(FileRequest),
-    /// Asks for the peer's report (see `cluster::reports`).
+    /// Asks for the peer's periodic report about itself, such as its clock and how far it has applied the log (see
+    /// `cluster::reports`).
     Report,
     /// Announces that the sender must not take part in the cluster any more, and is exiting (see `refusal`).
     Refused {
@@ -187,7 +190,7 @@ pub struct Report {
     pub(crate) applied: Option<LogId>,
     /// Why the node is behind, or `None` if it is up to date.
     pub(crate) behind: Option<String>,
-    /// The progress that each member has confirmed, by store id.
+    /// The vote and log entry that each member has confirmed as synced, by store id (the id of its data directory).
     pub(crate) confirmed: BTreeMap<u128, Progress>,
 }
 
@@ -520,7 +523,7 @@ mod tests {
                 append: Append::from_raft(&request),
             },
         });
-        // Golden bytes: a node of another build reads these.
+        // These bytes must not change, because nodes that run other builds must be able to read them.
         assert_eq!(
             bytes.as_ref(),
             [

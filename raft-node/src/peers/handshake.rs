@@ -1,9 +1,11 @@
-//! The handshake that opens a peer connection: one frame from each side. Both ends check the other's identity, so that
-//! a wiped disk, a swapped address or a node of another cluster is refused by the first end that notices.
+//! The handshake that opens a peer connection: one frame from each side.
 //!
-//! From protocol version 4 on, the reply includes the progress that the dialler has confirmed. The dialler then sends
-//! one more frame with the progress that the other end has confirmed (see [`super::confirmed`]). That frame gets no
-//! reply.
+//! Both ends check the other's identity, so that a wiped disk, a swapped address or a node of another cluster is
+//! refused by the first end that notices.
+//!
+//! From protocol version 4 on, the reply includes the vote and log entry that the dialler is known to have synced. The
+//! dialler then sends one more frame with the same information about the other end (see [`super::confirmed`]). That
+//! frame gets no reply.
 
 use std::io;
 use std::time::Duration;
@@ -38,7 +40,7 @@ pub struct Hello {
     pub from: u64,
     pub from_store: u128,
     pub to: u64,
-    /// The store id that the dialler knows for node `to`.
+    /// The store id (the id of a data directory) that the dialling node has on record for node `to`.
     pub to_store: Option<u128>,
 }
 
@@ -53,12 +55,14 @@ pub enum HelloReply {
     },
     Refused {
         reason: String,
-        /// The store id that the refusing side knows for the dialler, if it differs from the one that the dialler sent.
+        /// The store id (the id of a data directory) that the refusing node has on record for the dialling node, if it
+        /// differs from the one that the dialling node sent.
         known_store: Option<u128>,
         /// Whether the dialler was removed from this cluster.
         removed: bool,
     },
-    /// Accepted, in protocol version 3. Adds the run id of the answering process.
+    /// The connection is accepted, in protocol version 3. This reply adds `run`, the id of the answering process, which
+    /// changes at every restart.
     Met {
         protocol: u32,
         id: u64,
@@ -67,7 +71,8 @@ pub enum HelloReply {
         empty: bool,
         run: u128,
     },
-    /// Accepted, from protocol version 4 on. Adds the progress that the dialler is known to have confirmed.
+    /// The connection is accepted, from protocol version 4 on. This reply adds the vote and log entry that the dialling
+    /// node is known to have synced.
     AcceptedV4 {
         protocol: u32,
         id: u64,
@@ -89,7 +94,7 @@ pub struct PeerInfo {
     pub empty: bool,
     /// The negotiated protocol version.
     pub protocol: u32,
-    /// The run id of the answering process. `None` before protocol version 3.
+    /// The id of the answering process, which changes at every restart. `None` before protocol version 3.
     pub run: Option<u128>,
 }
 

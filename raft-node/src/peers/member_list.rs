@@ -75,8 +75,9 @@ impl MemberList {
         self.write().cluster_id = Some(cluster_id);
     }
 
-    /// Adopts a peer's cluster id if this node has none yet, and the store id that the peer has on record for this node
-    /// (`own_store_there`) is correct. This is how a node that missed the first membership entry learns the cluster id.
+    /// Adopts a peer's cluster id if this node has none yet. The peer is trusted only if `own_store_there`, the store
+    /// id that it has on record for this node, is correct. This is how a node that missed the first membership entry
+    /// learns the cluster id.
     pub fn adopt_cluster_id(&self, cluster_id: Option<&str>, own_store_there: Option<u128>) {
         if let Some(cluster_id) = cluster_id
             && own_store_there == Some(self.store_id)
@@ -85,7 +86,7 @@ impl MemberList {
         }
     }
 
-    /// Replaces the address hints with those that the cluster sent to this joining node.
+    /// Replaces the fallback addresses of peers (`hints`) with those that the cluster sent to this joining node.
     pub fn set_hints(&self, hints: &[InitialMember]) {
         self.write().hints = by_id(hints);
         self.notify();
@@ -168,8 +169,8 @@ impl MemberList {
         }
     }
 
-    /// Returns whether a node may belong to this cluster, regardless of its store id: it must be in the hints or the
-    /// membership, and must not claim another cluster.
+    /// Returns whether a node may belong to this cluster, regardless of its store id. The node must be in the
+    /// membership or among the configured peer addresses (`hints`), and must not claim to be in another cluster.
     pub fn may_be_peer(&self, id: u64, cluster_id: Option<&str>) -> bool {
         let known = self.read();
         let same_cluster = match (known.cluster_id.as_deref(), cluster_id) {

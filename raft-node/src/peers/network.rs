@@ -234,8 +234,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        // openraft flags a failover's vote request as a leadership transfer, although the leader never agreed to one.
-        // So the flag is cleared before sending.
+        // openraft flags a failover's vote request as a leadership transfer, although the old leader never agreed to
+        // one. So the flag is cleared before sending. Otherwise the receiver would always ignore that leader's lease.
         let failover = rpc.leadership_transfer && self.pool.is_failover(rpc.vote.leader_id.term);
         let request = match failover {
             false => Request::Vote(WireVoteRequest::from_raft(&rpc)),

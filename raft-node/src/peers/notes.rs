@@ -15,12 +15,12 @@ use crate::peers::confirmed::Progress;
 use crate::peers::resolver;
 use crate::tasks::run_blocking_io;
 
-/// How often the notes are stored. A crash loses the updates of at most this period.
+/// How often the node's knowledge about its peers is written to disk. A crash loses the updates of at most this period.
 const STORE_EVERY: Duration = Duration::from_secs(5);
 
 type Notes = BTreeMap<String, String>;
 
-/// Loads the stored notes. Must run before the node talks to any peer.
+/// Loads what this node knew about its peers before it restarted. Must run before the node talks to any peer.
 pub(crate) fn restore<S: StateStore>(core: &NodeCore<S>, dir: &NodeDir) {
     let notes = dir.peer_notes().unwrap_or_else(|error| {
         tracing::warn!(%error, "failed to read the file named `PEERS` in the data directory; the node asks its peers instead");
@@ -48,7 +48,7 @@ pub(crate) fn restore<S: StateStore>(core: &NodeCore<S>, dir: &NodeDir) {
     }
 }
 
-/// Stores the notes whenever they have changed, until the node begins to stop.
+/// Writes the node's knowledge about its peers to disk whenever it has changed, until the node begins to stop.
 pub(crate) async fn keep_stored<S: StateStore>(core: Arc<NodeCore<S>>, dir: Arc<NodeDir>) {
     let mut stored = Notes::new();
     while tokio::time::timeout(STORE_EVERY, core.stopping.cancelled())
@@ -62,12 +62,12 @@ pub(crate) async fn keep_stored<S: StateStore>(core: Arc<NodeCore<S>>, dir: Arc<
     }
 }
 
-/// Stores the notes once, at shutdown.
+/// Writes the node's knowledge about its peers to disk once, at shutdown.
 pub(crate) async fn store<S: StateStore>(core: &NodeCore<S>, dir: Arc<NodeDir>) {
     write(dir, notes(core)).await;
 }
 
-/// Writes the notes and returns whether that succeeded.
+/// Writes `notes` (the node's knowledge about its peers) to the data directory, and returns whether that succeeded.
 async fn write(dir: Arc<NodeDir>, notes: Notes) -> bool {
     let written = run_blocking_io(move || dir.store_peer_notes(&notes)).await;
     written

@@ -66,8 +66,9 @@ pub struct Pool {
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
     pub followed: FollowerAcks,
-    /// Signals, by being cancelled, that this node has asked all members for a report once. The node takes no part in
-    /// an election before that, because a report may reveal that this node has lost data that it had confirmed.
+    /// This token is cancelled once this node has asked every member for its status report. The node takes no part in
+    /// an election before that, because a report may reveal that this node has lost data that it had confirmed as
+    /// synced.
     pub(crate) first_reports: CancellationToken,
     /// Set once, at the start.
     hooks: OnceLock<Hooks>,
@@ -233,7 +234,7 @@ impl Pool {
         }
     }
 
-    /// Closes the spare connections to nodes that are not members.
+    /// Closes the connections that were opened in advance (`spare`) to nodes that are not members.
     pub fn keep_ready_only(&self, is_member: impl Fn(u64) -> bool) {
         for ((to, _), slot) in self.slots().iter_mut() {
             if !is_member(*to) {

@@ -111,7 +111,8 @@ async fn serve_connection<S: StateStore>(
     };
     tracing::debug!(peer = hello.from, purpose = ?hello.purpose, "a peer connected");
     let unwelcome = wait_until_disallowed(&core.book, &hello);
-    // The peer counts as connected until everything received from it is in the log.
+    // While this guard lives, the failover logic counts the peer as connected. It lives until everything received from
+    // the peer is in the log.
     let _linked = core.failover.inbound.enter(hello.from);
     let peer = hello.from;
     match hello.purpose {

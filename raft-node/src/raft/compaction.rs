@@ -53,8 +53,8 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
 ) {
     let mut last = None::<Instant>;
     let mut aged = Instant::now();
-    // The log size that triggers the next snapshot. It is random, and is drawn only when needed, because an unused
-    // random number would shift all later ones in a simulation.
+    // The log size that triggers the next snapshot. It is random, and is drawn only when needed. An unnecessary draw
+    // would change all later random numbers in a seeded simulation.
     let mut too_much = None::<u64>;
     loop {
         tokio::select! {

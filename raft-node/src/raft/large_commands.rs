@@ -10,7 +10,8 @@ use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-/// A pause is this many times as long as the command before it took, so large commands get a third of the log's time.
+/// The pause after a large command is this many times as long as that command took. So large commands occupy the log
+/// for at most about a third of the time.
 const PAUSE_FACTOR: u32 = 2;
 /// The longest pause. A command that timed out waiting for a majority must not delay the next one for long.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -68,7 +69,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns when each command starts, in ms. All arrive at once with 5 s of time, and each takes `takes_ms`.
+    /// Submits all commands at once, each with a deadline of 5 s and a duration of `takes_ms`. Returns when each one
+    /// starts, in ms, or `None` if it is refused.
     async fn starts(commands: usize, mib: u32, takes_ms: u64) -> Vec<Option<u128>> {
         let (large, arrival) = (LargeCommands::new(), Instant::now());
         let propose = || async {

@@ -237,7 +237,7 @@ mod tests {
         StoredMembership::new(Some(to_raft_log_id(id)), Membership::new(configs, nodes).unwrap())
     }
 
-    /// Golden bytes: nodes already hold these on disk.
+    /// These bytes must not change, because existing nodes have them on disk.
     #[test]
     fn a_membership_reads_back_and_keeps_its_bytes() {
         let joint = stored(9, vec![[1, 2].into(), [2, 3].into()], 1..=3);
@@ -279,7 +279,7 @@ mod tests {
         assert_eq!(record.removed, BTreeMap::from([(1, 1), (4, 4)]));
     }
 
-    /// Golden bytes of entries, which are sent to nodes that run other builds.
+    /// These encoded entries must not change, because they are sent to nodes that run other builds.
     #[test]
     fn an_entry_uses_version_1_unless_it_has_replaces() {
         let entry = |replaces| {

@@ -157,7 +157,8 @@ impl Proposer {
             return self.failed(ProposeError::Overloaded);
         };
         let (queue, patience) = match is_delayable(&command) {
-            // If the deadline is near, leave half of the remaining time for replication.
+            // This command may wait to share a log entry with others. It waits for at most half of the time until its
+            // deadline, to leave time for replication.
             true => (
                 &self.delayable,
                 DELAY_MAX.min(deadline.saturating_duration_since(now) / 2),
@@ -193,7 +194,8 @@ impl Proposer {
                 "the node stopped",
             )),
             Err(_) => {
-                // If entries were applied meanwhile, the queue was too long. Otherwise there is no majority.
+                // Find out why the command timed out. If entries were applied while it waited, the queue was too long.
+                // Otherwise there is no majority.
                 let moved = self.applied.borrow().index() > applied_before;
                 let given_up = if moved {
                     ProposeError::Overloaded
@@ -324,8 +326,8 @@ impl<S: StateStore> Batcher<S> {
         self.head = head;
     }
 
-    /// Builds one entry from the commands that are queued now, without waiting for more. Delayable commands are
-    /// included next to each other, because adjacent ones share a revision.
+    /// Builds one log entry from the commands that are queued now, without waiting for more. Commands that may be
+    /// delayed (such as read receipts) are placed next to each other, because adjacent ones share a revision.
     fn pack(&mut self) -> Batch {
         let mut commands = Vec::new();
         let mut answers = Vec::new();

@@ -18,7 +18,8 @@ use crate::tasks::spawn_critical;
 /// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429.
 const QUEUE_READS_MAX: usize = 8192;
 
-/// The shortest time-out of a round. When a round fails, its readers retry until their own deadlines.
+/// The shortest time-out for one round of heartbeats that confirms the leader. When a round fails, the reads that
+/// waited for it retry until their own deadlines.
 pub const ROUND_TIMEOUT: Duration = Duration::from_millis(1000);
 /// The network round trips that a round may need: a follower asks the leader, the leader asks a majority, and each may
 /// have to dial first.

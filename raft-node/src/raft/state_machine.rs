@@ -34,8 +34,9 @@ use crate::tasks::run_blocking_io;
 const BATCH_ENTRIES_MAX: usize = 256;
 /// The maximum bytes of commands in one write to the state.
 const BATCH_BYTES_MAX: usize = 16 << 20;
-/// The batch size from which commands are applied on a blocking thread: roughly 100 sends, which take half a
-/// millisecond. (Commands that are slow regardless of their size declare that in their traits.)
+/// The size of a batch from which its commands are applied on a blocking thread. That is roughly 100 commands that send
+/// a message, which take half a millisecond. (Commands that are slow regardless of their size declare that in their
+/// traits.)
 const BLOCKING_BYTES_MIN: usize = 32 << 10;
 
 /// A committed entry, and the responder that waits for its outcomes, if any.
@@ -302,7 +303,8 @@ fn read_applied_state<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> R
     })
 }
 
-/// Returns whether the entry is a mark, at which all nodes hash their states.
+/// Returns whether the entry is a hash mark: an entry without commands, at which every node hashes its state so that
+/// the states can be compared.
 fn is_hash_mark(entry: &Entry) -> io::Result<bool> {
     match &entry.payload {
         EntryPayload::Normal(payload) => Ok(PackedEntry::is_mark(&payload.0).map_err(io::Error::other)?),

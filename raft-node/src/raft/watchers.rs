@@ -10,7 +10,7 @@ use tokio::sync::watch;
 /// doubled in size. So the table holds at most twice as many topics as the API allows streams and waiting requests.
 #[derive(Debug, Default)]
 pub struct Watchers {
-    /// The lock is held only for a look-up or a sweep, never across an await.
+    /// The lock is held only for a look-up or for removing unwatched topics, never across an await.
     topics: Mutex<Topics>,
 }
 
@@ -18,11 +18,11 @@ pub struct Watchers {
 struct Topics {
     /// An ordered map, so that watchers are woken in a deterministic order.
     senders: BTreeMap<Topic, watch::Sender<u64>>,
-    /// The number of topics left after the last sweep.
+    /// The number of topics that remained when unwatched topics were last removed.
     len_after_sweep: usize,
 }
 
-/// The table is swept only if it has more topics than this.
+/// Unwatched topics are removed in bulk only if the table has more topics than this.
 const SWEEP_ABOVE: usize = 64;
 
 impl Watchers {

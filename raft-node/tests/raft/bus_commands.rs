@@ -13,7 +13,8 @@ use tokio::net::TcpSocket;
 struct Store {
     url: String,
     _node: Running,
-    /// Bound but not listening, so that the node can listen on these ports and no other process is assigned them.
+    /// Sockets that reserve the node's two ports. They are bound but not listening, so the node can listen on these
+    /// ports and no other process is assigned them.
     _ports: [TcpSocket; 2],
     dir: TempDir,
 }
@@ -164,8 +165,8 @@ fn breaking_a_lock_fences_all_sharers() {
     assert!(store.run_ok("lock show schema").contains("stuck"));
 }
 
-/// The ttl is longer than the test. So the second candidate can only lead because the first withdraws, which it learns
-/// from the stream.
+/// The ttl is longer than the test. So the second candidate can become the leader only because the first one withdraws,
+/// and the second must learn of that from its event stream.
 #[test]
 fn only_the_leaders_command_runs_and_the_next_takes_over() {
     let store = Store::start();

@@ -119,7 +119,7 @@ impl Cluster {
             join: Vec::new(),
             log_bytes_max: 1 << 20,
             log_age_max_s: 3600,
-            // With this age, the leader checks the journal every second.
+            // With this maximum age, the leader checks every second whether to trim the journal of recent changes.
             journal_age_max_s: 8,
             journal_changes_max: 20,
             disk_free_min: 1 << 20,

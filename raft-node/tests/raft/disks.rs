@@ -113,7 +113,8 @@ async fn a_leader_whose_disk_hangs_hands_over_even_if_the_others_are_no_majority
     }
 }
 
-/// The leader's silence may only mean that it has missed the replies of these nodes.
+/// Followers whose disks hang do not answer heartbeats, so the leader may pause them. The followers must not take that
+/// silence for the leader's death.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn followers_start_no_election_until_their_disks_work_again() {
     let cluster = Cluster::start(3).await;
@@ -124,7 +125,8 @@ async fn followers_start_no_election_until_their_disks_work_again() {
     for follower in followers {
         follower.disk_hangs.store(true, Ordering::Relaxed);
     }
-    // The followers keep their idle connections, so the leader is silent for them and not lost.
+    // Stop the leader's heartbeats. The connections stay open, so the followers see a silent leader, not one whose
+    // process has exited.
     cluster.nodes[leader].core.raft.runtime_config().heartbeat(false);
     // A second cluster with working disks shows that enough time has passed: its silent leaders are replaced twice.
     let healthy = Cluster::start(3).await;

@@ -79,7 +79,8 @@ async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
     cluster.stop().await;
 }
 
-/// With TLS, opening a connection is slow, and a failover would have to open several in sequence.
+/// A failover must use connections that were opened in advance. With TLS, opening a connection is slow, and a failover
+/// would otherwise have to open several in sequence.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_leader_needs_no_new_connection() {
     let cluster = Cluster::start_with_long_timeout(3).await;

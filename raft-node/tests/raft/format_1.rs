@@ -87,7 +87,7 @@ fn frames_decode_as_recorded() {
     for line in text(&file).lines().filter(|line| !line.starts_with(' ')) {
         writeln!(read, "{line}\n  {}", Sent::new(line).read()).unwrap();
     }
-    // The recording has the names that these types had in its release.
+    // These types had other names in the release that made the recording, so translate the names before comparing.
     for (name, recorded) in [
         ("WireVoteRequest", "VoteAsk"),
         ("WireVoteResponse", "VoteAnswer"),

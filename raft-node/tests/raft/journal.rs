@@ -1,4 +1,5 @@
-//! Tests that the leader keeps the journal bounded, and that all nodes trim the same changes.
+//! Tests that the leader limits the size of the journal of recent changes, and that all nodes remove the same changes
+//! from it.
 
 use quorate_state_machine::feeds::journal;
 use quorate_state_machine::{Revision, SpaceId, VERSION_MAX};

@@ -259,7 +259,8 @@ fn the_commands_exit_is_noticed_even_if_sigchld_was_ignored() {
 
 #[test]
 fn a_lock_whose_renewal_fails_after_the_wait_is_given_back() {
-    // The grant takes more than a third of the ttl, so the lock must be renewed first. No renewal is answered.
+    // Granting the lock takes more than a third of the ttl, so the lock must be renewed before the command starts. The
+    // server answers no renewal, so the command must not run.
     let store = Store::start(false, Renewals::Silent);
     store.state.lock().unwrap().grant_after = Duration::from_millis(400);
     let dir = TempDir::new().unwrap();
@@ -381,7 +382,7 @@ fn the_command_dies_in_time_when_the_run_is_stopped() {
     let process = Pid::from_raw(running.id() as i32);
     kill(process, Signal::SIGSTOP).unwrap();
     eventually(|| (!processes.into_iter().any(is_alive)).then_some(()));
-    // A renewal may have succeeded just before the stop, so allow one full ttl.
+    // A renewal of the lock may have succeeded just before SIGSTOP, so the command may live for one full ttl after it.
     assert!(last_alive(dir.path()) < stopped + Duration::from_secs(1));
     kill(process, Signal::SIGCONT).unwrap();
     let ended = running.wait_with_output().unwrap();

@@ -43,8 +43,8 @@ async fn get_lock(node: &Node) -> Lock {
     node.read(lock, Level::Linearizable).await.unwrap()
 }
 
-/// Waits for the result of a lock wait as an HTTP handler does. Once this node has applied the wait, it reads locally
-/// each time the watcher is woken.
+/// Waits for the outcome of waiting for a lock, as an HTTP handler does. Once this node has applied revision `since`,
+/// it reads the waiter's status from the local state each time the lock changes.
 async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait {
     let mut hints = node.core.watch(Topic::Lock(lock));
     let mut applied = node.core.applied.clone();
@@ -63,8 +63,8 @@ async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait 
         .unwrap()
 }
 
-/// No client writes while the ttl runs out. The leader proposes a tick, and a waiter on a follower is woken. This also
-/// checks that the first command after the start waits until the cluster version is raised.
+/// No client writes while the lock's ttl runs out. The leader proposes an expiry command (a tick), which wakes a waiter
+/// on a follower. This also checks that the first command after the start waits until the cluster version is raised.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lock_expires_without_client_writes() {
     let cluster = Cluster::start(3).await;

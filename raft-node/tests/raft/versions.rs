@@ -20,8 +20,8 @@ use raft_node::raft::watchers::Watchers;
 use crate::cluster::{Cluster, create_room, default_deadline, until};
 use crate::membership::new_node;
 
-/// Long enough for several member polls, which happen at least twice a second. Sleeping is the only way to check that
-/// they change nothing.
+/// Long enough for the leader to poll the members several times, which it does at least twice a second. Sleeping is the
+/// only way to check that these polls change nothing.
 const SEVERAL_POLLS: Duration = Duration::from_millis(1200);
 
 fn too_new(whose: &str) -> String {

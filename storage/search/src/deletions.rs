@@ -1,5 +1,5 @@
-//! A single query that matches all messages that one indexing step deletes from the index. Deleting thousands of
-//! messages of a room costs no more than deleting one.
+//! A single query that matches all messages that one batch of changes deletes from the search index. Deleting thousands
+//! of messages of a room costs no more than deleting one.
 
 use std::collections::BTreeSet;
 

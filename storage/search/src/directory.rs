@@ -29,8 +29,8 @@ const CACHED_EXTENSIONS: [&str; 3] = ["term", "fast", "fieldnorm"];
 const CACHE_BYTES_MAX: u64 = 128 << 20;
 /// The estimated number of cache items. It is low so that the cache is not split into shards too small for a column.
 const CACHE_ITEMS: usize = 32;
-/// The largest read whose blocks an open file keeps for the next read. A merge reads sequentially, a few bytes at a
-/// time.
+/// For reads up to this size, an open file keeps the blocks that it read, to serve the next read. This helps segment
+/// merges, which read sequentially, a few bytes at a time.
 const SMALL_READ_BYTES: usize = 8 << 10;
 
 #[derive(Clone)]
@@ -58,7 +58,7 @@ impl Weighter<CacheKey, OwnedBytes> for ByLength {
 
 impl IndexDirectory {
     pub(crate) fn open(dir: &Path) -> tantivy::Result<Self> {
-        // Do not create its parents, so that a deleted data directory is not created again.
+        // Create only `dir` and not its parent directories, so that a deleted data directory is not created again.
         if !dir.is_dir() {
             fs::create_dir(dir)?;
         }

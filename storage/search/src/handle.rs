@@ -46,7 +46,8 @@ pub struct Options {
     /// Identifies the store. An index that was built for another store is rebuilt.
     pub owner: String,
     pub space: SpaceId,
-    /// While no search is waiting, the index catches up after this time or after `behind_changes_max` changes.
+    /// While no search is waiting, new changes are indexed after this time, or once `behind_changes_max` of them have
+    /// accumulated.
     pub behind_max: Duration,
     pub behind_changes_max: u64,
     /// The number of messages that are indexed between two commits of the index. At least 1.

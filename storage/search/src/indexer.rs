@@ -22,8 +22,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// and the commit took. Searches that arrive during the pause share the next commit.
 const COMMIT_PAUSE_MIN: Duration = Duration::from_millis(50);
 const COMMIT_PAUSE_MAX: Duration = Duration::from_millis(400);
-/// How often the index's progress is stored while no message changes. This keeps the stored revision from falling out
-/// of the journal's retention, which would force a rebuild after a restart.
+/// How often the revision that the index has reached is stored while no message changes. Otherwise that revision could
+/// become older than the journal of recent changes, which would force a rebuild of the index after a restart.
 const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(600);
 /// The free disk space that must be available before another batch of messages is indexed.
 const STEP_FREE_BYTES_MIN: u64 = 16 << 20;
@@ -37,8 +37,9 @@ pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
     loop {
         let (began, mut folder) = (Instant::now(), None);
         let Err(failure) = catch_panic(|| {
-            // Wait for the cluster version that has the journal. Before that, the node could be downgraded to a build
-            // that ignores the index, which would leave the words of redacted messages on disk.
+            // Wait for the cluster version that introduces the journal of recent changes. Before that version, the node
+            // could be downgraded to a build that ignores the index, which would leave the words of redacted messages
+            // on disk.
             while current_status(shared)?.version < JOURNAL {
                 let _ = woken.recv_timeout(POLL_INTERVAL);
             }

@@ -50,7 +50,7 @@ pub struct Rank {
 #[derive(Debug, Default)]
 pub struct Suggestions {
     pub ranks: Vec<Rank>,
-    /// `false` if the index lacks messages or the search ran out of time.
+    /// Whether the whole history was searched. `false` if the index lacks messages or the search ran out of time.
     pub complete: bool,
 }
 
@@ -113,7 +113,8 @@ fn collect(
                 && request.sent_at_ms.contains(&sent_at_ms)
             {
                 let score = match request.order {
-                    // Use integers, because a sum of floats depends on the order of its terms.
+                    // Sum the scores as integers, because a sum of floats depends on the order of its terms and could
+                    // differ between nodes.
                     Order::Best => phrases.iter_mut().map(|phrase| (phrase.score() * 1e4) as u64 + 1).sum(),
                     Order::Newest => 0,
                 };

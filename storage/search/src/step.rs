@@ -1,5 +1,5 @@
-//! One indexing step. It processes a part of the journal and, during the initial build, also a part of the existing
-//! messages.
+//! One indexing step, which adds a batch of changes to the search index. The changes come from the journal, the state's
+//! list of recent changes. During the initial build of the index, a step also adds some of the existing messages.
 //!
 //! A step reads the current text of a message, which may be newer than the step's last revision. This is harmless: the
 //! journal also lists the newer change, so a later step removes the message and adds it again.
@@ -19,7 +19,8 @@ use crate::writer::Writer;
 /// The version of the index format. An index with another version is rebuilt. Increase it when word splitting or fields
 /// change.
 const FORMAT: u32 = 1;
-/// The number of messages read from one view (at most 16 MiB). The node's shutdown waits for one such read.
+/// The number of messages (at most 16 MiB) that are read from one snapshot of the state. The node's shutdown waits for
+/// one such read.
 const READ_BATCH_MESSAGES: u64 = 256;
 const END: MessageId = (RoomId(u64::MAX), Seq(u64::MAX));
 
@@ -57,7 +58,8 @@ impl Progress {
     }
 }
 
-/// Indexes the next changes and advances `mark`. The caller commits.
+/// Indexes the next batch of changes, and advances `mark`, which records the index's progress. The caller must commit
+/// the index.
 pub(crate) fn step(
     shared: &Shared,
     writer: &mut Writer,

@@ -85,7 +85,8 @@ impl Words<'_> {
                 fold(c, &mut token.text);
             }
         }
-        // Skip a position at a separator, so that 北京 is not found in "东北,京城".
+        // If a separator lies between two single-character words, leave one position unused. So the phrase 北京 is not
+        // found in "东北,京城".
         let is_apart = start > from && (self.last, kind) == (Class::Single, Class::Single);
         token.position = token.position.wrapping_add(1 + usize::from(is_apart));
         self.last = kind;
@@ -113,7 +114,7 @@ enum Class {
     Letter,
     /// A character that is a word by itself.
     Single,
-    /// Belongs to the character before it.
+    /// A combining character, which is part of the character before it.
     Mark,
     Separator,
 }

@@ -191,8 +191,8 @@ impl Writer {
                     .num_merge_threads(2);
                 let writer: IndexWriter = self.index.inner.writer_with_options(options.build())?;
                 writer.set_merge_policy(Box::new(NoMergePolicy));
-                // tantivy gives the first operation the same opstamp as the last commit, so a merge would treat it as
-                // committed. Use up that opstamp with an empty operation.
+                // tantivy gives the first operation the same opstamp (operation number) as the last commit, so a merge
+                // would treat that operation as committed. Use up that opstamp with an empty operation.
                 writer.run([])?;
                 writer
             }

@@ -31,10 +31,11 @@ pub const BLOCK_BYTES: u64 = 256 << 10;
 const SUM_BYTES: u64 = 4;
 const INTACT_EXTENSION: &str = "file";
 const DAMAGED: &str = "damaged";
-/// The maximum number of contents tracked for deletion. Further ones are picked up after these have been deleted.
+/// The maximum number of unreferenced file contents that are tracked for deletion. Further ones are tracked after these
+/// have been deleted.
 const UNREFERENCED_MAX: usize = 100_000;
 
-/// Returns the number of blocks in `content`.
+/// Returns the number of blocks in `content`, the bytes of an uploaded file.
 pub fn blocks(content: Content) -> u64 {
     content.bytes.div_ceil(BLOCK_BYTES)
 }
@@ -116,8 +117,8 @@ impl FileDir {
         }
     }
 
-    /// Links or copies a content from the directory `from`, which is not changed. Returns `false` if `from` has no
-    /// intact copy.
+    /// Hard-links or copies an uploaded file's content from the directory `from`, which is not changed. Returns `false`
+    /// if `from` has no intact copy.
     pub fn adopt(&self, from: &FileDir, content: Content) -> io::Result<bool> {
         if !from.has(content) {
             return Ok(false);
@@ -153,8 +154,8 @@ impl FileDir {
         Ok((digests, bytes))
     }
 
-    /// Records that the state does not refer to a content. Deletes the content if `is_due` returns `true` for the time
-    /// when this was first recorded. An upload of the same bytes resets that time.
+    /// Records that the state does not refer to the uploaded file with this digest. Deletes the file if `is_due`
+    /// returns `true` for the time when that was first recorded. An upload of the same bytes resets that time.
     pub fn sweep(&self, digest: Digest, now: Instant, is_due: impl Fn(Instant) -> bool) -> io::Result<()> {
         let mut unnamed = self.unreferenced();
         match unnamed.get(&digest) {
@@ -172,7 +173,7 @@ impl FileDir {
         Ok(())
     }
 
-    /// Cancels the pending deletion of a content.
+    /// Cancels the pending deletion of the uploaded file with this digest.
     pub fn spare(&self, digest: Digest) {
         self.unreferenced().remove(&digest);
     }

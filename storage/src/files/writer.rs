@@ -1,4 +1,4 @@
-//! Writes one content to disk. The file gets its final name only after all of it is synced.
+//! Writes the content of one uploaded file to disk. The file gets its final name only after all of it is synced.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -14,7 +14,8 @@ use crate::block_in_place;
 /// the unsynced data of other files.
 const UNSYNCED_BYTES_MAX: u64 = 4 << 20;
 
-/// Writes a content to a temporary file, which is deleted if the writer is dropped before [`ContentWriter::finish`].
+/// Writes the content of an upload to a temporary file, which is deleted if the writer is dropped before
+/// [`ContentWriter::finish`].
 #[derive(Debug)]
 pub struct ContentWriter {
     dir: FileDir,

@@ -1,5 +1,7 @@
-//! Converts a format 1 log to segments, once, at node startup. The new log is built next to the old one and replaces it
-//! with a single rename, so a crash always leaves one of the two intact.
+//! Converts a Raft log that is stored in RocksDB (format 1) to segment files, once, at node startup.
+//!
+//! The new log is built next to the old one and replaces it with a single rename, so a crash always leaves one of the
+//! two intact.
 
 use std::io;
 use std::path::Path;

@@ -319,7 +319,7 @@ mod tests {
         };
         assert!(mark(5).covers(&mark(5)) && mark(6).covers(&mark(5)) && mark(5).covers(&Mark::default()));
         assert!(!mark(4).covers(&mark(5)) && !Mark::default().covers(&mark(5)) && !lower_vote.covers(&mark(5)));
-        // An entry of a later term replaces a longer log of an earlier one.
+        // A log that ends in a later term counts as further along than a longer log that ends in an earlier term.
         let later = Mark {
             last: Some(LogId {
                 term: 301,

@@ -19,7 +19,8 @@ pub(super) trait Backend: Send + 'static {
 pub(super) struct Marked<M> {
     medium: M,
     file: MarkFile,
-    /// The mark that was last written to the file.
+    /// The last log id and vote that were most recently written to the mark file, which records how far the log is
+    /// synced.
     mark: Mark,
 }
 
@@ -78,7 +79,8 @@ mod tests {
         }
     }
 
-    /// Returns the mark after a failed write of `op`, starting from a mark at entry 9 of term 1.
+    /// Returns what the mark file records as synced after a write of `op` has failed. Before the write, it records
+    /// entry 9 of term 1.
     fn mark_after(path: &Path, op: Op, end: u64) -> Mark {
         let (file, _) = MarkFile::open(path).unwrap();
         let before = Mark {

@@ -206,7 +206,8 @@ impl MemoryLog {
                 .appended
                 .extend(records.iter().map(|record| (record.id.index, now)));
         }
-        // A new committed index alone does not trigger a flush.
+        // Flush only for a change that has a `done` callback. So saving a new committed index does not trigger a flush
+        // by itself.
         let flush = !inner.manual && done.is_some();
         let cut = matches!(change, Change::Truncate(_));
         let (early, done) = match is_acknowledged_early(&change) {
@@ -384,7 +385,7 @@ mod tests {
         (append && after.last.is_none(), vote && after.vote.is_none())
     }
 
-    /// Both bugs share one test, because a planted bug affects the whole process.
+    /// The two deliberately planted bugs share one test, because switching one on affects the whole process.
     #[test]
     fn planted_bugs_of_the_log_forget_what_was_promised() {
         assert_eq!(forgets(), (false, false));

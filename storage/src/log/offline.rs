@@ -13,8 +13,8 @@ use super::store::Store;
 use super::{LogOptions, LogState, Record};
 use crate::error::OpenError;
 
-/// The bytes read at a time from a format 1 log. This is one block of a RocksDB table, the least that any damage
-/// destroys.
+/// The number of bytes read at a time from a log that is stored in RocksDB (format 1). This is one block of a RocksDB
+/// table. Any damage destroys at least a whole block.
 const READ_BYTES_MAX: usize = 64 << 10;
 
 /// The contents of a log that no process has open.

@@ -105,8 +105,9 @@ struct Inner {
 
 /// Shared by the handles of a log and its writer.
 pub(super) struct Queue {
-    /// Held only for short in-memory work and never across an await. There are two rare exceptions: a truncation below
-    /// the cache looks up one id on disk, and an append waits on a full queue (which releases the lock).
+    /// This lock is held only for short in-memory work, and never across an await. There are two rare exceptions. A
+    /// truncation whose new last entry is not cached reads that entry's id from disk. An append waits while the queue
+    /// is full, and releases the lock meanwhile.
     inner: Mutex<Inner>,
     has_work: Condvar,
     has_space: Condvar,
@@ -554,7 +555,8 @@ mod tests {
         assert_eq!(ids(queue.read(9, 3, usize::MAX, old)), []);
     }
 
-    /// Without the restart, one read could return entries from before and after a truncation.
+    /// A read must start over if the log is truncated meanwhile. Otherwise it could return a mix of entries from before
+    /// and after the truncation.
     #[test]
     fn a_read_that_a_truncation_crosses_starts_again() {
         let queue = queue();

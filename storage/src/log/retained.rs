@@ -195,7 +195,8 @@ mod tests {
         assert_eq!(retained.index_older_than(Duration::from_secs(1100), now), None);
     }
 
-    /// Entries from before a pause do not count as young as those after it.
+    /// Entries that were appended before a long idle period keep their own age. They do not get the age of the entries
+    /// appended after it.
     #[test]
     fn a_pause_does_not_make_entries_young() {
         let begin = Instant::now();

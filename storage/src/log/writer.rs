@@ -265,7 +265,7 @@ mod tests {
         }
         assert!(!waiting.is_finished());
         assert_eq!(bench.queue.state().last, Some(record(2).id));
-        // At most three writes remain.
+        // Let the remaining writes succeed. There are at most three.
         (0..3).for_each(|_| bench.end.send(Ok(())).unwrap());
         waiting.join().unwrap();
         assert_eq!(bench.queue.state().last, Some(record(3).id));

@@ -24,12 +24,14 @@ impl NodeDir {
         small_file::replace(&self.dir.join(REFUSED), &[("reason", one_line(reason))])
     }
 
-    /// Returns the notes last stored by [`Self::store_peer_notes`]. Fails with `InvalidData` if the file is damaged.
+    /// Returns what the node knew about its peers, as last stored by [`Self::store_peer_notes`]. Fails with
+    /// `InvalidData` if the file is damaged.
     pub fn peer_notes(&self) -> io::Result<BTreeMap<String, String>> {
         Ok(small_file::load(&self.dir.join(PEERS))?.unwrap_or_default())
     }
 
-    /// Replaces the notes durably. Notes whose name contains white space are skipped.
+    /// Durably replaces the stored information about the node's peers. Entries whose name contains white space are
+    /// skipped.
     pub fn store_peer_notes(&self, notes: &BTreeMap<String, String>) -> io::Result<()> {
         let storable = notes.iter().filter(|(name, _)| !name.contains(char::is_whitespace));
         let lines: Vec<_> = storable.map(|(name, value)| (name.as_str(), one_line(value))).collect();

@@ -12,11 +12,11 @@ use crate::log::{LogState, inspect_log};
 use crate::small_file;
 use crate::state::inspect_state;
 
-/// The version of a directory that holds a seed. It keeps out builds that do not know seeds, which would start a
-/// cluster in which only one node has the data.
+/// The format version of a seed directory (the initial data of a new cluster). Older builds refuse to open this
+/// version. Otherwise they would start a cluster in which only one node has the data.
 pub(super) const VERSION: u64 = 3;
 
-/// The node id of a seed that has no owner yet.
+/// The node id that is stored in a seed directory (the initial data of a new cluster) until a node starts with it.
 pub(super) const NO_OWNER: u64 = 0;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Seed {
     }
 }
 
-/// A seed directory that is being filled.
+/// A data directory that is being filled with the initial state of a new cluster, by a restore or a recovery.
 #[derive(Debug)]
 pub struct SeedDir {
     dir: PathBuf,
@@ -122,7 +122,7 @@ impl SeedDir {
         self.dir.join("incoming")
     }
 
-    /// Marks the seed as complete, so that a node may start with it. The state must already be durable.
+    /// Marks the directory as completely filled, so that a node may start with it. The state must already be durable.
     pub fn finish(self) -> Result<(), OpenError> {
         let failed = |error| OpenError::io(format!("finish {}", self.dir.display()), error);
         small_file::remove_tree(&self.incoming_dir()).map_err(failed)?;
@@ -148,7 +148,8 @@ fn is_empty(dir: &Path) -> std::io::Result<bool> {
 }
 
 impl NodeDir {
-    /// Returns the description of the seed's source, or `None` if the directory is not a seed.
+    /// Returns a description of where the directory's restored or recovered data came from. Returns `None` if the
+    /// directory is not waiting to start a new cluster.
     pub fn seed(&self) -> Option<String> {
         match &self.lock_identity().seed {
             Some(Seed::Complete { from } | Seed::Unfinished { from }) => Some(from.clone()),
@@ -168,7 +169,8 @@ impl NodeDir {
         }
     }
 
-    /// Turns the seed into an ordinary node directory, once the cluster is bootstrapped.
+    /// Turns a directory with the initial data of a new cluster (a seed) into an ordinary node directory, once the
+    /// cluster is bootstrapped.
     pub fn leave_seed(&self, cluster_id: &str) -> Result<(), OpenError> {
         let mut identity = self.lock_identity();
         let left = Identity {

@@ -167,8 +167,8 @@ fn a_queue_costs_the_same_although_writes_overtake_every_reader() {
     });
 }
 
-/// The list of threads is in this situation after retention has deleted all threads and their replies: it is empty, and
-/// the keys just below it are deleted.
+/// Scans an empty key range, just below which many keys were deleted. This happens to a room's list of threads after
+/// retention has deleted all threads and their replies.
 #[test]
 fn an_empty_list_costs_the_same_however_much_was_deleted_just_below_it() {
     let work = |rows: usize| {
@@ -217,7 +217,8 @@ fn a_room_costs_the_same_however_many_were_deleted() {
     assert_eq!(tables.count(), 1);
 }
 
-/// Each reply deletes the row of the previous reply, and each reply by `max` deletes a mention.
+/// This workload keeps deleting rows: each reply deletes the row of the previous reply, and each reply by the user
+/// `max` deletes a mention.
 #[test]
 fn a_thread_costs_the_same_however_long_it_is() {
     let store = Store::with_users();

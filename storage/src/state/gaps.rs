@@ -16,10 +16,11 @@ use quorate_state_machine::engine::view::successor;
 
 use super::deleted::KeyRange;
 
-/// Skipping a gap needs a new iterator, which costs about as much as passing this many tombstones.
+/// The number of tombstones from which an empty key range is worth skipping. Skipping needs a new iterator, which costs
+/// about as much as stepping over this many tombstones.
 pub(super) const TOMBSTONES_MIN: u64 = 32;
-/// The maximum number of gaps, about 200 bytes each. When it is reached, the half with the fewest tombstones is
-/// dropped.
+/// The maximum number of tracked gaps (key ranges without rows), about 200 bytes each. When it is reached, the half
+/// with the fewest tombstones is dropped.
 const GAPS_MAX: usize = 4096;
 /// The number of tombstones assumed for a range that was deleted as a whole.
 const TOMBSTONES_PER_RANGE: u64 = 8 * TOMBSTONES_MIN;
@@ -32,7 +33,7 @@ pub(super) struct Gaps {
 
 #[derive(Default)]
 struct Table {
-    /// The gaps by their first key. They do not overlap.
+    /// The gaps (key ranges without rows), by their first key. They do not overlap.
     gaps: BTreeMap<Vec<u8>, Gap>,
     /// The sequence number of the first snapshot that contains all writes reported so far.
     written: u64,
@@ -42,7 +43,7 @@ struct Table {
 struct Gap {
     /// The end of the gap (exclusive).
     to: Vec<u8>,
-    /// No write after this snapshot has put a row into the gap.
+    /// The sequence number of a snapshot. No write after that snapshot has put a row into this empty key range.
     since: u64,
     /// Whether the gap is known to be empty in snapshot `since`. If a write happened during the scan that found the
     /// gap, a later scan must confirm it.
@@ -52,8 +53,8 @@ struct Gap {
 }
 
 impl Gaps {
-    /// Updates the gaps for `changes`. The single writer must call this before it writes them. Snapshots from
-    /// `snapshot` on will contain the changes.
+    /// Updates the known empty key ranges for `changes`. The single writer must call this before it writes the changes.
+    /// Snapshots from sequence number `snapshot` on will contain them.
     pub(super) fn before_write(&self, changes: &[Change], snapshot: u64) {
         let mut table = self.write();
         table.written = snapshot;
@@ -71,8 +72,8 @@ impl Gaps {
         self.write().add(from, to, tombstones, snapshot);
     }
 
-    /// Returns the first gap that a scan of `snapshot` reaches between `from` and `to`. The gap may extend beyond these
-    /// keys.
+    /// Returns the first gap (a key range without rows) that a scan of `snapshot` reaches between `from` and `to`. The
+    /// gap may extend beyond these keys.
     pub(super) fn nearest(&self, from: &[u8], to: &[u8], reverse: bool, snapshot: u64) -> Option<KeyRange> {
         let table = self.read();
         let mut usable = table
@@ -188,7 +189,7 @@ mod tests {
     use super::super::tests::put;
     use super::*;
 
-    /// Returns the gaps that a scan of `snapshot` would skip.
+    /// Returns the empty key ranges that a scan of `snapshot` would skip.
     fn usable(gaps: &Gaps, snapshot: u64) -> Vec<String> {
         let (mut found, mut from) = (Vec::new(), b"a".to_vec());
         while let Some((start, to)) = gaps.nearest(&from, b"z", false, snapshot) {
@@ -215,8 +216,8 @@ mod tests {
         gaps.record_gap(b"c", b"m", 1000, 5);
         gaps.record_gap(b"c", b"m", 1000, 5);
         assert!(usable(&gaps, 9).is_empty());
-        // A write also happens during the second scan. The gap was already split by every write that the scan could not
-        // see.
+        // Another write happens during the next scan. That scan still confirms the empty range, because every write
+        // that the scan could not see has already split the range.
         gaps.before_write(&[put("f", "")], 7);
         gaps.record_gap(b"c", b"m", 1000, 6);
         assert_eq!(usable(&gaps, 7), ["c..f", "f\\x00..m"]);

@@ -49,14 +49,16 @@ pub struct RocksState {
 struct Shared {
     state_dir: PathBuf,
     options: StateOptions,
-    /// Shared by all generations.
+    /// RocksDB's block cache. It is shared by the current database and by those that installed snapshots replace or
+    /// create.
     block_cache: Cache,
     /// The load that determines how much compactions are throttled.
     load: Arc<Load>,
-    /// The current generation, replaced by an installation. Read-locked only to clone the `Arc`.
+    /// The current database, which is replaced when a Raft snapshot is installed. The read lock is held only to clone
+    /// the `Arc`.
     current: RwLock<Arc<Generation>>,
-    /// Held during writes and installations, so that no write goes to a generation that is being replaced. There is
-    /// only one applier, so it is contended only during an installation.
+    /// Held during writes and while a Raft snapshot is installed, so that no write goes to a database that is being
+    /// replaced. Only one task applies entries, so the lock is contended only during an installation.
     write_lock: Mutex<()>,
     failed: AtomicBool,
     on_fatal: FatalHook,
@@ -78,7 +80,7 @@ struct Generation {
     removal: Removal,
 }
 
-/// Removes the directory of a generation that was replaced.
+/// Removes a database's directory after an installed snapshot has replaced that database.
 struct Removal {
     dir: PathBuf,
     replaced: AtomicBool,
@@ -128,7 +130,8 @@ impl RocksState {
         };
         let load = Load::new();
         let mut db_options = db_options(&options, &block_cache, &load, dir);
-        // A generation that the pointer names must exist. If it is missing, that is damage and not a fresh start.
+        // If there is a POINTER file, the database directory that it names must exist. A missing directory then means
+        // damage, not a fresh start.
         db_options.create_if_missing(found.is_none());
         let generation_dir = pointer.dir(dir);
         if found.is_some() {
@@ -235,7 +238,8 @@ impl StateStore for RocksState {
             let state = SnapshotView::new(&current.db, &current.gaps, None);
             changes = block_in_place(|| small_ranges::replace(&state, changes))?;
         }
-        // A snapshot's number is the sequence number of the last write before it.
+        // A RocksDB snapshot has the sequence number of the last write before it. So every snapshot that contains this
+        // write has a number of at least `next`.
         let next = current.db.latest_sequence_number() + 1;
         current.read_cache.invalidate(&changes, next);
         current.gaps.before_write(&changes, next);

@@ -39,10 +39,11 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     tables.set_partition_filters(true);
     tables.set_metadata_block_size(16 << 10);
     tables.set_pin_top_level_index_and_filter(true);
-    // At this size a page of history fits into one or two blocks, and zstd has enough data to compress well.
+    // With this block size, one page of a room's message history fits into one or two blocks, and zstd has enough data
+    // to compress well.
     tables.set_block_size(16 << 10);
 
-    // The crate has no setter for this option.
+    // The `rocksdb` crate has no setter for this option, so it is passed as a string.
     let mut db = base_options()
         .get_options_from_string(format!("memtable_max_range_deletions={RANGES_IN_MEMORY_MAX}"))
         .expect("RocksDB knows the option");

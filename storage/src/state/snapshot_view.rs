@@ -15,8 +15,8 @@ use super::rocks::fatal;
 use super::rocks_options::read_options;
 use crate::blocking::block_in_place;
 
-/// If a scan skips more gaps than this between two rows, it records the whole range between those rows as empty, so
-/// that the gaps are merged.
+/// If a scan skips more than this many known empty key ranges between two rows, it records the whole range between
+/// those rows as empty. That merges the small ranges into one.
 const JUMPS_MAX: u32 = 2;
 
 pub(super) struct SnapshotView<'a> {
@@ -46,7 +46,8 @@ struct Scan<'a, 'v> {
 }
 
 impl Scan<'_, '_> {
-    /// Returns whether the range passed since `edge` is worth recording as a gap.
+    /// Returns whether the empty key range that the scan has passed since `edge` is worth recording, so that later
+    /// scans can skip it.
     fn is_gap_worth_recording(&self) -> bool {
         self.tombstones >= TOMBSTONES_MIN || self.jumps > JUMPS_MAX
     }
@@ -134,7 +135,8 @@ impl<'a> SnapshotView<'a> {
         }
     }
 
-    /// Advances the scan's edge past `key`, and records the empty range before it as a gap if that is worthwhile.
+    /// Moves the scan's position (`edge`) past `key`. If it is worthwhile, records the empty key range before `key`, so
+    /// that later scans can skip it.
     fn advance_edge(&self, scan: &mut Scan<'_, '_>, key: &[u8]) {
         if scan.is_gap_worth_recording() {
             let (from, to) = match scan.reverse {
@@ -216,8 +218,9 @@ impl View for SnapshotView<'_> {
             scan.jumps += 1;
         }
         if scan.limit > 0 && scan.is_gap_worth_recording() {
-            // Extend the gap to the very end of the scanned range, including `from`. Otherwise a later reverse scan
-            // would need an iterator for that one key, and the iterator would step through the deleted ranges below it.
+            // Extend the recorded empty range to the very end of the scanned range, including `from`. Otherwise a later
+            // reverse scan would need an iterator for that one key, and the iterator would step through the deleted
+            // ranges below it.
             let (from, to) = if reverse {
                 (from, &*scan.edge)
             } else {

@@ -632,7 +632,7 @@ fn an_installed_state_survives_a_restart_and_replaces_the_old_one() {
     assert_eq!(get(&state, "a").as_deref(), Some("1"));
 }
 
-/// A crash during an installation leaves the old state and a directory that the pointer does not name.
+/// A crash while a snapshot is installed leaves the old state, and a new directory that the POINTER file does not name.
 #[test]
 fn leftovers_of_an_installation_are_removed() {
     let dir = tempfile::tempdir().unwrap();
@@ -819,7 +819,7 @@ fn blocks_in_memory_have_the_bound_that_was_set() {
         assert_eq!(rows.len(), 20_000);
         state.stats().block_cache_bytes
     };
-    // Open tables hold some blocks beyond the limit.
+    // The block cache may exceed its limit somewhat, because open tables keep some of their blocks in it.
     let (small, large) = (kept_of(1 << 20), kept_of(16 << 20));
     assert!(small < 2 << 20, "{small}");
     assert!((4 << 20..18 << 20).contains(&large), "{large}");

@@ -59,7 +59,7 @@ impl Load {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
             began: Instant::now(),
-            // The state starts out as if it had not been used.
+            // No read or write of the state has been recorded yet.
             last_use_us: AtomicU64::new(0),
             level0_tables: AtomicU64::new(0),
             counted_us: AtomicU64::new(0),
@@ -116,7 +116,7 @@ impl Drop for Unthrottled<'_> {
     }
 }
 
-/// Creates a [`ThrottleFilter`] filter for each compaction.
+/// Creates a [`ThrottleFilter`] for each compaction.
 pub(super) struct ThrottleFactory(pub(super) Arc<Load>);
 
 impl CompactionFilterFactory for ThrottleFactory {

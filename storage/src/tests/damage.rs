@@ -40,7 +40,7 @@ fn record(index: u64) -> Record {
     }
 }
 
-/// Each entry adds a row and replaces another.
+/// Returns the changes of log entry `index`. Each entry adds a row and replaces another.
 fn changes(index: u64) -> Vec<Change> {
     let put = |key: String, value| Change::Put {
         key: key.into_bytes(),
@@ -255,13 +255,15 @@ fn must(file: &str, damage: Damage) -> Expected {
     let name = file.rsplit('/').next().unwrap_or(file);
     match (name, damage) {
         ("IDENTITY", _) if file == "IDENTITY" => Expected::BeRefused,
-        // One of the mark's slots is enough. Without a mark a loss could not be detected, but no data is lost.
+        // `log.mark` records how far the log was synced. It has two slots, and one intact slot is enough. Without the
+        // file, a loss of log entries could not be detected, but no data is lost.
         ("log.mark", _) => Expected::BeComplete,
         ("POINTER" | "CURRENT", _) => Expected::BeRefused,
         // RocksDB recreates these files or does not need them.
         ("LOCK" | "LOG" | "IDENTITY", _) => Expected::BeComplete,
         (name, _) if name.starts_with("OPTIONS-") || name.starts_with("LOG.old.") => Expected::BeComplete,
-        // RocksDB treats a torn end as a table change that was never completed.
+        // If the end of its manifest is missing, RocksDB assumes that the last change to its set of tables was never
+        // completed.
         (name, Torn) if name.starts_with("MANIFEST-") => Expected::NotLie,
         (name, _) if name.starts_with("MANIFEST-") => Expected::BeRefused,
         // The flipped bit may be in a part that is never read.
@@ -368,7 +370,7 @@ fn damage_to_the_state_is_never_a_wrong_answer() {
     damage_each(|file| file.starts_with("state/"), &kinds);
 }
 
-/// RocksDB would loop forever on such a record, so the node would neither start nor exit.
+/// RocksDB would loop forever on a write-ahead log record of such a kind, so the node would neither start nor exit.
 #[test]
 fn a_record_of_a_kind_that_is_never_written_is_refused() {
     let tmp = tempfile::tempdir().unwrap();

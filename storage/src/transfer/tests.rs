@@ -139,7 +139,7 @@ fn travel(from: &impl StateStore, to: &impl StateStore, tmp: &Path) {
     let (manifest, chunks) = read(&tmp.join("out"));
     let arrived = receive(&tmp.join("in"), manifest, &chunks).unwrap();
     assert_eq!(to.install(arrived.path()).unwrap(), applied);
-    // The installation has consumed the directory, which must not make the drop fail.
+    // The installation has already moved the directory away. Dropping its owner must not fail because of that.
     drop(arrived);
     assert_eq!(to.applied().unwrap().last, Some(id(30)));
     assert_eq!(to.installed(), Some(id(30)));

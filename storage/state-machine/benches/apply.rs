@@ -16,7 +16,8 @@ use quorate_state_machine::{
 const ROOMS: usize = 10;
 const MEMBERS: usize = 8;
 const TEXT_BYTES: usize = 256;
-/// Sends per entry. These are typical for 1, 64 and 256 clients, and for 1,024 sends in flight over WebSockets.
+/// The numbers of sends per log entry to measure. They are typical for 1, 64 and 256 clients, and for 1,024 sends in
+/// flight over WebSockets.
 const ENTRIES: [usize; 4] = [1, 26, 77, 300];
 const META: EntryMeta = EntryMeta {
     elapsed_ms: 1000,

@@ -168,7 +168,7 @@ pub enum Topic {
     Lock(LockId),
     /// The session has ended.
     Session(TokenHash),
-    /// Any change at all, for followers of the journal.
+    /// Any change at all, for readers of the journal of changes.
     Journal,
     /// A named object that need not exist yet, by the hash of its name. A hash collision only causes extra wake-ups.
     Named(u64),

@@ -15,7 +15,7 @@ pub const KEY_BYTES_MAX: usize = 128;
 pub const LIMIT_MAX: u32 = 500;
 /// The maximum number of rooms in one request that sets read receipts.
 pub const RECEIPT_ROOMS_MAX: usize = 500;
-/// The maximum number of audit notes in one command.
+/// The maximum number of audit records that a node proposes in one `NoteAudit` command.
 pub const AUDIT_NOTES_MAX: usize = 128;
 /// The maximum number of users that one request can look up.
 pub const USER_LOOKUP_MAX: usize = 100;

@@ -36,7 +36,8 @@ pub(crate) fn check_length(what: &str, name: &str, bytes_max: usize) -> Result<(
     if name.chars().any(|c| c.is_whitespace() || c.is_control() || c == '/') {
         return refuse("must not contain white space, control characters or '/'".to_owned());
     }
-    // Two names that look the same must be the same.
+    // Require Unicode normalization form C, so that two names cannot look the same but differ in how an accent is
+    // encoded.
     if !name.is_ascii() && !is_nfc(name) {
         return refuse("must be in Unicode normalization form C".to_owned());
     }
@@ -67,7 +68,7 @@ mod tests {
     #[test]
     fn an_invalid_name_is_a_bad_request() {
         let long = "x".repeat(129);
-        // The last two: white space beyond ASCII, and "é" written as two code points.
+        // The last three names contain white space outside ASCII (two of them), and "é" written as two code points.
         for name in [
             "",
             " ",

@@ -1,5 +1,5 @@
-//! The paths and names of release c424683, so that programs written against it still compile. New code does not use
-//! them.
+//! Re-exports items under the paths and names that they had in the release at commit c424683, so that programs written
+//! against that release still compile. New code does not use them.
 
 pub use crate::accounts::{identities, sessions, user_data, users};
 pub use crate::bus::{elections, hooks, records, services, txn};

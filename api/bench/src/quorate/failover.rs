@@ -38,8 +38,8 @@ const DETAILS_MAX: usize = 10;
 
 /// Takes the leader out of service and restores it.
 pub trait Disturber: Send + Sync {
-    /// Starts to take the leader out of service. It need not wait for the effect, because the gap is measured
-    /// separately.
+    /// Starts to take the leader out of service. It need not wait for the effect, because the interruption of writes is
+    /// measured separately.
     fn disturb(&self, leader: u64) -> impl Future<Output = Result<()>> + Send;
 
     /// Restores the node that was taken out of service.
@@ -52,7 +52,7 @@ pub struct Failover {
     pub http: Arc<Http>,
     pub stage: Arc<Fixture>,
     pub rounds: usize,
-    /// Sends per second. This also sets the resolution of the measured gaps.
+    /// Sends per second. A higher rate measures the interruptions of writes more precisely.
     pub per_second: f64,
     /// The length of the calm periods, in which all nodes run normally. There is one before the leader is taken out of
     /// service and one after each recovery.
@@ -67,11 +67,12 @@ pub struct Failover {
 pub struct Round {
     pub leader_before: u64,
     pub leader_after: u64,
-    /// The longest time without an acknowledged write, from the disturbance to the end of the calm period after it.
+    /// The longest time without an acknowledged write, from taking the leader out of service to the end of the
+    /// undisturbed period that follows.
     pub gap_ms: f64,
     /// The longest time without an acknowledged write while the old leader was being restored.
     pub mend_gap_ms: f64,
-    /// The number of terms that began in this round. 1 means a single election.
+    /// The number of Raft terms that began in this round. 1 means a single election.
     pub terms: u64,
 }
 
@@ -80,7 +81,8 @@ pub struct FailoverReport {
     pub rounds: Vec<Round>,
     pub median_gap_ms: f64,
     pub max_gap_ms: f64,
-    /// The longest gap without any disturbance, as a baseline for the other gaps.
+    /// The longest time without an acknowledged write while all nodes ran normally. It is the baseline for the times
+    /// measured during failovers.
     pub calm_gap_ms: f64,
     pub acknowledged: u64,
     pub errors: BTreeMap<String, u64>,
@@ -107,7 +109,7 @@ struct SharedState {
 struct SendStats {
     acknowledged: Vec<SentMessage>,
     last: Instant,
-    /// The longest gap since the last call of `take_gap`.
+    /// The longest time between two acknowledgements since the last call of `take_gap`.
     gap: Duration,
     errors: BTreeMap<String, u64>,
     not_started: u64,
@@ -139,10 +141,10 @@ impl SharedState {
         }
     }
 
-    /// Returns the longest gap since the previous call, and resets it.
+    /// Returns the longest time without an acknowledgement since the previous call, and resets it.
     fn take_gap(&self) -> Duration {
         let mut seen = self.stats();
-        // Include the gap that is still open.
+        // Also consider the time from the last acknowledgement until now.
         let open = Instant::now() - seen.last;
         std::mem::take(&mut seen.gap).max(open)
     }
@@ -164,7 +166,9 @@ impl SendStats {
 
 impl Failover {
     /// # Errors
-    /// Fails if the disturber fails, or if a new leader is not elected or the nodes are not ready in time.
+    ///
+    /// Fails if the leader cannot be taken out of service or restored, or if a new leader is not elected or the nodes
+    /// are not ready in time.
     pub async fn run<D: Disturber>(
         self,
         disturber: &D,

@@ -17,9 +17,11 @@ use super::fixture::Fixture;
 use super::http::{Http, encode, parse};
 use crate::target::{Call, Done, Fault, Target, VerifyError};
 
-/// The maximum number of owners per lock, including the holder. It follows the API's limit on waiters.
+/// The maximum number of clients that compete for one lock, including the holder. It is based on the API's limit on
+/// waiters per lock.
 pub const OWNERS_MAX: usize = 1000;
-/// The lock ttl. It is longer than any hand-over, but short enough for the run to continue if a holder is lost.
+/// The lock's time to live. It is longer than a lock ever takes to pass to the next owner, but short enough for the run
+/// to continue if a holder is lost.
 const TTL: Duration = Duration::from_secs(10);
 
 const KINDS: [&str; 2] = ["hand-over", "acquire"];
@@ -27,7 +29,8 @@ const HAND_OVER: usize = 0;
 /// The index in `KINDS` for acquiring a lock that was free. The recorded latency is the duration of the call.
 const ACQUIRE: usize = 1;
 
-/// The `locks` workload. Each client of the plan is an owner, and the owners are spread over the locks.
+/// The `locks` workload. Each client of the load generator competes for one lock, and the clients are spread over the
+/// locks.
 #[derive(Debug)]
 pub struct Locks {
     http: Arc<Http>,

@@ -71,7 +71,8 @@ impl Mixed {
 
 /// Returns the index in `KINDS` for this operation number.
 fn kind_of(number: u64) -> usize {
-    // Invert the number so that the kind is independent of the room, which `scatter(number)` chooses.
+    // `scatter(number)` already chooses the room. Invert the number's bits here, so that the kind of operation is
+    // independent of the room.
     let mut chance = scatter(!number) % WEIGHTS.iter().sum::<u64>();
     for (kind, weight) in WEIGHTS.into_iter().enumerate() {
         if chance < weight {

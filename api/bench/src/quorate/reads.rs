@@ -160,7 +160,8 @@ pub struct Reads(Readers);
 
 impl Reads {
     /// # Panics
-    /// If the stage has no messages.
+    ///
+    /// Panics if the fixture `stage` was created without messages.
     pub fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level) -> Self {
         assert!(stage.messages() > 0, "the rooms must contain messages");
         Self(Readers::new(http, stage, level))
@@ -201,7 +202,8 @@ pub struct Pages {
 
 impl Pages {
     /// # Panics
-    /// If the stage has no messages.
+    ///
+    /// Panics if the fixture `stage` was created without messages.
     pub fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level, place: PageStart, limit: u32) -> Self {
         assert!(stage.messages() > 0, "the rooms must contain messages");
         Self {

@@ -35,7 +35,8 @@ pub(crate) struct Senders {
     pub(crate) stage: Arc<Fixture>,
     pub(crate) texts: Texts,
     transport: PreparedTransport,
-    /// The random prefix of this run's idempotency keys, which mimic the client library's. `None` if no keys are sent.
+    /// The random prefix of this run's idempotency keys, which imitate the keys that the client library generates.
+    /// `None` if no keys are sent.
     keys: Option<u64>,
 }
 
@@ -51,7 +52,8 @@ enum PreparedTransport {
     },
     Sockets {
         sockets: Arc<Sockets>,
-        /// For each room, the constant start of a WebSocket frame, which the request id follows.
+        /// For each room, the fixed text with which every WebSocket frame for that room begins. The request id is
+        /// appended to it.
         heads: Vec<String>,
     },
 }

@@ -25,8 +25,8 @@ use crate::target::Fault;
 
 /// The capacity of each socket's request queue. If it is full, the caller waits, which counts towards its latency.
 const QUEUE: usize = 256;
-/// The number of pending requests on one socket at which the abandoned ones are dropped. Until then they are kept,
-/// because their responses may still arrive.
+/// When a socket has this many pending requests, it forgets those whose callers have stopped waiting. Until then it
+/// keeps them, because their responses may still arrive.
 const WAITING_MAX: usize = 4096;
 /// The time-out for closing a socket.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -175,7 +175,7 @@ fn route_response(frame: &Utf8Bytes, waiting: &mut Waiting) {
         .id
         .and_then(|id| id.parse().ok())
         .and_then(|id: u64| waiting.remove(&id));
-    // Ignore frames that match no pending request, such as the greeting.
+    // Ignore frames that match no pending request, such as the node's initial `hello` frame.
     let Some(answer) = asked else { return };
     let _ = answer.send(match (&*head.kind, head.problem) {
         ("error", Some(problem)) => Err(Fault::code(problem.code.into_owned())),
@@ -217,7 +217,8 @@ impl Connection {
         })
     }
 
-    /// Buffers a frame, which the next [`Line::recv`] flushes. The number of requests in flight bounds the buffer.
+    /// Buffers a frame, which the next [`Connection::recv`] flushes. The number of requests in flight bounds the
+    /// buffer.
     fn put(&mut self, frame: Utf8Bytes) {
         self.unflushed = true;
         // An error here also fails the next read, and is handled there.

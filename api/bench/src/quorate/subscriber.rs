@@ -27,7 +27,7 @@ const OPEN_WITHIN: Duration = Duration::from_secs(60);
 const DRAIN_WITHIN: Duration = Duration::from_secs(10);
 /// The delay before reopening a stream that ended or failed to open.
 const REOPEN_PAUSE: Duration = Duration::from_millis(100);
-/// The silence after which a stream counts as dead. Nodes send a bookmark at least every 15 s.
+/// A stream that receives nothing for this long counts as dead. Nodes send a `bookmark` event at least every 15 s.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// The maximum size of a frame. No message of the benchmark is this large.
 const FRAME_BYTES_MAX: usize = 1 << 20;

@@ -173,7 +173,7 @@ mod tests {
         let texts = Texts::new(256);
         let (one, other) = (texts.text(1), texts.text(2));
         let same = one.bytes().zip(other.bytes()).filter(|(one, other)| one == other);
-        // Nearly all of the 16 digits match. The other bytes match only by chance.
+        // The two texts share nearly all of their 16 leading digits. Their other bytes should match only by chance.
         assert!(same.count() < 60);
         assert_eq!(one, Texts::new(256).text(1));
     }

@@ -107,7 +107,8 @@ async fn the_closed_loop_has_one_operation_a_client() {
     });
     let report = report(fake, plan(CLOSED)).await;
     assert_eq!(most.load(Ordering::Relaxed), 4);
-    // Each client's last operation ends with the window, so it is timed but does not count towards the rate.
+    // Each client's last operation ends exactly when the measurement period ends. Its latency is recorded, but it does
+    // not count towards the rate.
     assert_eq!((report.operations, report.times[0].percentiles.count), (396, 400));
     assert!((report.operations_per_second - 39.6).abs() < 1e-9);
     assert!(

@@ -53,7 +53,7 @@ pub enum User {
     },
     /// Show a user
     Show { user: String },
-    /// List users by name
+    /// List users, sorted by name
     List {
         /// Maximum number of users to list [default: all]
         #[arg(long)]
@@ -87,8 +87,9 @@ pub enum User {
         /// sessions
         #[arg(long, conflicts_with = "no_password")]
         password_stdin: bool,
-        /// New role. `user`: an ordinary user. `service`: a trusted program, which may also read all changes and use
-        /// records, hooks and the service registry. `admin`: has all rights of root
+        /// New role. `user`: an ordinary user. `service`: a trusted program, which may also read the feed of all
+        /// changes and use records, hooks and the service registry. `admin`: has all rights of root, the built-in
+        /// administrator
         #[arg(long, value_parser = ["user", "service", "admin"])]
         role: Option<String>,
         /// Remove the password, which disables sign-in by password and ends the user's other sessions
@@ -125,7 +126,7 @@ pub enum User {
     },
     /// Delete a user
     Delete { user: String },
-    /// Block a user's direct messages, invitations and mentions; needs --as or a user's token
+    /// Stop receiving direct messages, invitations and mentions from a user; needs --as or a user's token
     Block {
         user: String,
         /// Unblock the user

@@ -53,11 +53,11 @@ pub struct Failover {
     /// The number of failovers to measure
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = count(ROUNDS_MAX))]
     rounds: u64,
-    /// Messages to send per second, at least 10. Higher rates measure the gap more precisely
+    /// Messages to send per second, at least 10. A higher rate measures the interruption of writes more precisely
     #[arg(long, value_name = "PER-SECOND", default_value_t = 500.0, value_parser = parse_rate)]
     rate: f64,
-    /// How long to leave the cluster undisturbed before each round, after the new leader takes over, and after the old
-    /// leader is back
+    /// How long to leave the cluster undisturbed. This pause is made before each round, after the new leader takes
+    /// over, and after the old leader is back
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     calm: Duration,

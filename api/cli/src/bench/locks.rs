@@ -29,17 +29,17 @@ the locks remain in the cluster afterwards.";
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = EXAMPLES)]
 pub struct Locks {
-    /// The number of clients that compete for locks, spread over all locks
+    /// The number of clients that compete for locks. They are spread over the locks, and each competes for one
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = count(CLIENTS_MAX))]
     owners: u64,
     /// The number of locks
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count(LOCKS_MAX))]
     locks: u64,
-    /// How long each owner holds a lock, at most 4s
+    /// How long each client holds a lock before it releases it, at most 4s
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_time_or_zero)]
     #[serde(serialize_with = "seconds")]
     hold: Duration,
-    /// The longest time that an owner waits for a lock
+    /// The longest time that a client waits for a lock
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     wait: Duration,

@@ -50,7 +50,8 @@ pub enum Bench {
     History(reads::History),
     /// Measure reading single messages
     Read(reads::Read),
-    /// Measure the request mix of a busy chat: mostly polls and reads, with few sends (Zulip's published proportions)
+    /// Measure the request mix of a busy chat: mostly checks for new messages and other reads, with few sends (in the
+    /// proportions published for the Zulip chat server)
     Mixed(streams::Mixed),
     /// Measure the time from sending a message until subscribers receive it
     Streams(streams::Streams),

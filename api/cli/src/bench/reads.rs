@@ -48,7 +48,7 @@ impl From<Level> for quorate_client::Level {
 #[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Page {
-    /// A full page at a random position in the room
+    /// A full page of messages at a random position in the room
     Any,
     Newest,
 }
@@ -59,7 +59,7 @@ pub struct History {
     /// The number of messages per page
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=500))]
     limit: u32,
-    /// Which page of a room each request reads
+    /// Which page of a room's message history each request reads
     #[arg(long, value_enum, default_value_t = Page::Any)]
     page: Page,
     #[command(flatten)]

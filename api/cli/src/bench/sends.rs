@@ -17,7 +17,7 @@ const SOCKET_CLIENTS: u64 = 16;
 /// The flags that choose how messages are sent.
 #[derive(Debug, Clone, clap::Args, Serialize)]
 struct SendArgs {
-    /// Send an idempotency key with each request, as the client library does
+    /// Send an idempotency key (an id that makes retries safe) with each request, as the client library does
     #[arg(long)]
     keyed: bool,
     /// The transport. http: one HTTP request per send; ws: the clients share WebSockets, one per 16 clients unless

@@ -25,7 +25,8 @@ receives it. The run fails if an acknowledged message does not reach every subsc
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = STREAMS_EXAMPLES)]
 pub struct Streams {
-    /// The number of open streams, spread over rooms and nodes
+    /// The number of subscribers. Each keeps a stream of one room's new messages open; they are spread over rooms and
+    /// nodes
     #[arg(long, value_name = "N", default_value_t = 500, value_parser = subscribers())]
     subscribers: u64,
     #[command(flatten)]
@@ -72,7 +73,8 @@ https://zulip.readthedocs.io/en/stable/subsystems/performance.html";
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = MIXED_EXAMPLES)]
 pub struct Mixed {
-    /// The number of streams open during the run, spread over rooms and nodes
+    /// The number of subscribers during the run. Each keeps a stream of one room's new messages open; they are spread
+    /// over rooms and nodes
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = subscribers())]
     subscribers: u64,
     #[command(flatten)]

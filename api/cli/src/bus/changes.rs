@@ -27,8 +27,8 @@ const WAIT: Duration = Duration::from_secs(20);
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Changes {
-    /// Where to start: `now`, `start` (the oldest retained change), or a position printed earlier [default: now; with
-    /// --no-follow, start]
+    /// Where to start: `now`, `start` (the oldest change that the cluster still keeps), or the position of a change
+    /// that this command printed earlier [default: now; with --no-follow, start]
     #[arg(long, visible_alias = "position", value_name = "POSITION")]
     from: Option<String>,
     #[command(flatten)]
@@ -58,8 +58,8 @@ impl Changes {
     }
 
     async fn follow(self, client: Client, output: &Output) -> Result<(), Failure> {
-        // The first request does not wait for changes. If a waiting request were retried at another node, "now" would
-        // mean a later position, and changes would be missed.
+        // The first request returns at once, to resolve `now` to a fixed position. If it waited for changes and were
+        // retried at another node, `now` would mean a later position, and changes would be missed.
         let mut query = ChangeQuery {
             position: self.from.or(self.no_follow.then(|| "start".to_owned())),
             room: self.filter.room,

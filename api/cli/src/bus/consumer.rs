@@ -49,13 +49,15 @@ and may then print a change twice.";
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Consumer {
-    /// Create a consumer group, or replace its settings
+    /// Create a consumer group (a named reader of the store's changes, which several processes can share), or replace
+    /// its settings
     #[command(after_help = PUT_EXAMPLES)]
     Put {
         /// The name of the consumer group
         group: String,
-        /// Where to start: `now`, `start` (the oldest retained change), or a position. For an existing group, this
-        /// changes its position and drops its pending changes
+        /// Where the group starts to read: `now`, `start` (the oldest change that the cluster still keeps), or a
+        /// position printed by `quorate changes`. An existing group moves there and drops the changes that it has not
+        /// yet acknowledged
         #[arg(long, visible_alias = "position", value_name = "POSITION")]
         from: Option<String>,
         #[command(flatten)]
@@ -68,7 +70,7 @@ pub enum Consumer {
         #[arg(long, value_name = "N")]
         attempts_max: Option<u32>,
     },
-    /// Print the group's changes and acknowledge them, until ctrl-c
+    /// Print the changes that are delivered to a consumer group, and acknowledge them as processed, until ctrl-c
     #[command(after_help = READ_EXAMPLES)]
     Read {
         /// The name of the consumer group
@@ -203,8 +205,8 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
         .rooms_at_once(1)
         .retry_delay(Duration::ZERO, Duration::ZERO)
         .count(count.unwrap_or(u64::MAX));
-    // After the first signal, the member prints and acknowledges the changes that it holds. A second signal exits at
-    // once.
+    // After the first signal, the consumer still prints and acknowledges the changes that it has already fetched. A
+    // second signal exits at once.
     let interrupted = async {
         let first = signals.next().await;
         stop.notify_one();

@@ -52,8 +52,8 @@ pub struct Elect {
     /// This candidate's name, which must be unique among all processes [default: user@host:pid plus a random suffix]
     #[arg(long, conflicts_with_all = ["show", "watch"])]
     id: Option<String>,
-    /// How long a candidate stays in the election without sending a heartbeat, from 1s to 60m. If the leader expires,
-    /// the next candidate leads
+    /// How long a candidate stays in the election without sending a heartbeat, from 1s to 60m. If the leader misses
+    /// this limit, the next candidate becomes leader
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_ttl, conflicts_with_all = ["show", "watch"])]
     ttl: Duration,
     /// Any JSON value to publish with this candidate's name, such as its address
@@ -118,7 +118,8 @@ impl Elect {
         };
         let bounds = LeaseTiming::from_ttl(self.ttl);
         let quickly = client.with_times(RELEASE_TIMEOUT, RELEASE_TIMEOUT);
-        // Early returns here and below do not withdraw the candidate from the election. It then expires after its ttl.
+        // The early returns here and below do not withdraw the candidate from the election. The candidate then expires
+        // after its ttl.
         let candidacy = tokio::select! {
             biased;
             entered = Candidacy::enter(client, &self.election, &id, terms.clone()) => entered?,
@@ -220,7 +221,7 @@ async fn watch_for_loss(client: Client, election: String, token: u64, news: mpsc
     let is_over = |seen: Election| seen.leader.is_none_or(|leader| leader.token != token);
     loop {
         match watch.next().await.map(is_over) {
-            // Confirm with a read, because the event may come from a lagging node.
+            // Confirm the loss of leadership with a read, because the event may come from a node that lags behind.
             Ok(true) if client.election(&election).await.is_ok_and(is_over) => break,
             Ok(_) => {}
             Err(_) => tokio::time::sleep(WATCH_RETRY_DELAY).await,

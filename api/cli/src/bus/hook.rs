@@ -39,7 +39,8 @@ with tools that post to Slack webhooks.";
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Hook {
-    /// Create an outgoing hook, or replace its settings and resume it if it is paused. Prints its signing secret
+    /// Create an outgoing hook, which sends changes to a URL. For an existing hook, replace its settings and resume it
+    /// if it is paused. Prints the secret with which the hook signs its requests
     #[command(after_help = EXAMPLES)]
     Put {
         /// The name of the hook
@@ -77,7 +78,7 @@ pub enum Hook {
         #[arg(long)]
         limit: Option<u32>,
     },
-    /// Send a failed or delivered change again
+    /// Send a change to the hook's URL again, whether its delivery failed or succeeded
     Retry {
         /// The name of the hook
         hook: String,

@@ -48,7 +48,7 @@ pub enum Record {
         /// Delete the record automatically after this time, such as 90s, 12h or 7d
         #[arg(long, value_name = "TIME", value_parser = parse_record_ttl)]
         ttl: Option<Duration>,
-        /// Write only if the record's current revision is REV
+        /// Write only if the record's current revision (its version number) is REV
         #[arg(long, value_name = "REV", conflicts_with = "if_absent")]
         if_rev: Option<u64>,
         /// Write only if the record does not exist yet
@@ -61,13 +61,13 @@ pub enum Record {
     Delete {
         collection: String,
         key: String,
-        /// Delete only if the record's current revision is REV
+        /// Delete only if the record's current revision (its version number) is REV
         #[arg(long, value_name = "REV")]
         if_rev: Option<u64>,
         #[command(flatten)]
         fence: Fence,
     },
-    /// List a collection's records by key
+    /// List a collection's records, sorted by key
     List {
         collection: String,
         /// List only keys that start with this prefix
@@ -82,8 +82,8 @@ pub enum Record {
 /// A lock that guards a write.
 #[derive(Debug, clap::Args)]
 pub struct Fence {
-    /// Write only if this lock or election is still held with this token. Under `lock run` or `elect`, pass
-    /// "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
+    /// Write only if the lock, or the leadership of the election, called NAME is still held with TOKEN. In a command
+    /// started by `lock run` or `elect`, pass "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
     #[arg(long, value_name = "NAME:TOKEN", value_parser = parse_fence)]
     if_lock: Option<(String, u64)>,
 }

@@ -26,7 +26,8 @@ impl Inbox {
         let first = std::sync::OnceLock::new();
         let page = async |limit, cursor: Option<String>| {
             let page = client.overview(limit, cursor.as_deref()).await?;
-            // The position and invitations of the first page apply to the whole list.
+            // Only the first page of the overview has the invitations. Keep them and that page's feed position, which
+            // apply to the whole list.
             first.get_or_init(|| (page.position, page.invitations));
             Ok((page.rooms, page.next_cursor))
         };

@@ -41,7 +41,7 @@ pub enum Moderate {
     Unban { room: String, user: String },
     /// List the users who are banned from a room
     Bans { room: String },
-    /// Redact all of one user's messages in a room
+    /// Redact (permanently remove the content of) all of one user's messages in a room
     RedactAll {
         room: String,
         #[arg(required_unless_present = "id")]

@@ -41,7 +41,7 @@ pub enum Room {
     },
     /// Show a room
     Show { room: String },
-    /// List your rooms by name; as root, list all rooms
+    /// List your rooms, sorted by name; for root (the administrator), list all rooms
     List {
         /// Maximum number of rooms to list [default: all]
         #[arg(long)]

@@ -38,8 +38,8 @@ pub struct Send {
     /// Attach a file that is already uploaded, by its id; may be repeated
     #[arg(long, value_name = "ID")]
     file_id: Vec<String>,
-    /// Your own id for the message (1 to 128 bytes), which prevents duplicates. With standard input, line n (from 1)
-    /// gets the id ID:n
+    /// Your own id for the message (1 to 128 bytes); sending again with the same id does not create a duplicate. With
+    /// standard input, line n (from 1) gets the id ID:n
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
     /// Reply to the message with this sequence number

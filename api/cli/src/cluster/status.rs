@@ -17,14 +17,16 @@ Examples:
 
 Exits with 1 if the cluster has no leader. With --verify, exits with 1 unless all nodes have the same data.";
 
-/// How long to wait for a node that has just started to learn of the leader. Spans several heartbeats.
+/// How long to wait for a node that has just started to find out who the leader is. This covers several Raft
+/// heartbeats.
 const LEADER_WAIT_MAX: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Status {
-    /// Check that all nodes have the same data. Each node reads all of its data, so --timeout defaults to 60 seconds
+    /// Check that all nodes have the same data. Each node has to read all of its data for this, so --timeout defaults
+    /// to 60 seconds
     #[arg(long)]
     verify: bool,
 }

@@ -14,8 +14,9 @@ pub(crate) type TimeOfDay = u32;
 const HOUR: i64 = 3600;
 const HALF_DAY: i64 = 12 * HOUR;
 const DAY: i64 = 2 * HALF_DAY;
-/// The longest step back that counts as a clock adjustment. The end of summer time sets clocks back by one hour, or by
-/// two in one part of the world. A longer step means that a night passed without messages.
+/// The largest backward jump between the times of two log lines that counts as a clock adjustment. The end of summer
+/// time sets clocks back by one hour, or by two in one part of the world. A larger jump means that a night passed
+/// without messages.
 const SET_BACK_MAX: i64 = 2 * HOUR;
 
 /// Whether a log uses a 12-hour or a 24-hour clock.
@@ -72,8 +73,8 @@ impl Clock {
                 None => self.seconds - self.seconds.rem_euclid(DAY),
             };
             self.seconds = ahead + shown;
-            // A program with a 12-hour clock still writes 24-hour times in lines that have a date. So after such a
-            // line, forget its time, which cannot be compared with the next line's.
+            // A program with a 12-hour clock still writes 24-hour times in lines that have a date. The time of such a
+            // line cannot be compared with the next line's, so do not remember it.
             self.previous = (stamp.day.is_none() || self.hours == ClockKind::TwentyFour).then_some(shown);
         }
         let midnight = self.date.to_datetime(Time::midnight());
@@ -98,7 +99,8 @@ impl Clock {
 /// step forward.
 fn rollover_seconds(hours: ClockKind, back: i64) -> i64 {
     match hours {
-        // The clock was set back across midnight, so the previous day continues.
+        // The time jumped forward by almost a day. That means that the clock was set back across midnight, so the
+        // previous day continues.
         ClockKind::TwentyFour if back < SET_BACK_MAX - DAY => -DAY,
         ClockKind::TwentyFour if back <= SET_BACK_MAX => 0,
         ClockKind::TwentyFour => DAY,
@@ -169,7 +171,8 @@ mod tests {
             ),
             ("00:30 22:30 22:31", "12-31_00:30 12-31_22:30 12-31_22:31"),
             ("00:30 22:31", "12-31_00:30 12-30_22:31"),
-            // The first time in a log does not count as a step.
+            // The first time in a log has no predecessor, so a late hour there is not mistaken for a clock that was set
+            // back across midnight.
             ("23:30 23:31", "12-31_23:30 12-31_23:31"),
         ] {
             assert_eq!(times(clocks), expected);

@@ -1,4 +1,5 @@
-//! The interface between the file formats and `run`, which reads the files, creates users and sends messages.
+//! The interface between the import's file formats and the module `run`, which reads the files, creates users and sends
+//! messages.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -43,8 +44,8 @@ pub(crate) trait Format: Debug {
         None
     }
 
-    /// Receives a page of the room's history, starting with the newest page. Returns `Break` once the format knows
-    /// which lines the room already has.
+    /// Receives a page of the room's existing messages, starting with the newest page. Returns `Break` once it is known
+    /// which lines of the file are already imported.
     fn scan_history(&mut self, page: &[Message]) -> ControlFlow<()>;
 
     /// Returns whether an earlier run has imported the line.
@@ -61,8 +62,8 @@ pub(crate) trait Format: Debug {
         Ok(())
     }
 
-    /// Prepares for the pass that sends the messages. They will follow the message `last_seq`, unless others write to
-    /// the room meanwhile.
+    /// Prepares for the pass that sends the messages. The first new message will get the seq after `last_seq`, unless
+    /// others write to the room meanwhile.
     fn begin(&mut self, last_seq: u64);
 
     fn message(&mut self, number: u64, line: &TextLine) -> Result<BatchPost, String>;

@@ -8,8 +8,8 @@ use quorate_client::wire::Message;
 
 use super::nick::user_name;
 
-/// The sender and text parsed from a line. One line can have several `ParsedLine`s, because earlier builds parsed some
-/// lines differently.
+/// The sender and text parsed from a line. One line can have several `ParsedLine`s, because earlier versions of the
+/// importer parsed some lines differently.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ParsedLine<'a> {
     pub(crate) sender: &'a str,
@@ -21,7 +21,7 @@ pub(crate) struct ParsedLine<'a> {
 pub(crate) struct ImportedLines {
     lines: HashMap<u64, ImportedLine>,
     /// The line number and stored message of the last imported line. The whole message is kept for comparison, because
-    /// earlier builds could import a half-written last line.
+    /// earlier versions of the importer could import a half-written last line.
     last: Option<(u64, Message)>,
 }
 
@@ -47,7 +47,7 @@ impl ImportedLines {
     /// Records that `message` was imported from `line`. Callers add messages from newest to oldest.
     pub(crate) fn add(&mut self, line: u64, message: &Message) {
         let text = message.text.as_deref().unwrap_or_default();
-        // Normalise the name, because earlier builds kept invisible characters in it.
+        // Normalise the sender's name, because earlier versions of the importer kept invisible characters in it.
         let sender = user_name(&message.sender);
         let reading = ParsedLine { sender: &sender, text };
         let changed = message.edited_at.is_some() || message.text.is_none();

@@ -174,9 +174,9 @@ impl Format for IrcLog {
         self.imported.seq(number)
     }
 
-    /// Accepts the stored message if it matches any of three ways of parsing the line, because an earlier build may
-    /// have imported it. Earlier builds kept prefixes such as `@` in the nick, and attributed unrecognised lines to
-    /// root.
+    /// Accepts the stored message if it matches any of three ways of parsing the line, because an earlier version of
+    /// the importer may have stored it. Earlier versions kept prefixes such as `@` in the nick, and attributed
+    /// unrecognised lines to root.
     fn compare(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
         if !self.imported.has(number) {
             return Ok(());

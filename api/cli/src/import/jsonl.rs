@@ -109,8 +109,8 @@ impl Format for JsonLines {
             let compared = (*lines).min(there.len());
             self.fingerprints[lines - compared..*lines] == there[there.len() - compared..]
         };
-        // A log may have identical lines with the same timestamp, so a match can be too long. Never count more lines as
-        // imported than the room has messages.
+        // A log may have identical lines with the same timestamp, so more lines can match than were really imported.
+        // Never count more lines as imported than the room has messages.
         let last_seq = newest.last().map_or(0, |message| message.seq);
         let most = usize::try_from(last_seq).unwrap_or(usize::MAX);
         let lines = (1..=self.fingerprints.len().min(most)).rev().find(fits);

@@ -1,4 +1,5 @@
-//! Derives the keys that make an import safe to repeat, from the file name and the line numbers.
+//! Derives the client ids and idempotency keys that make an import safe to repeat, from the file name and the line
+//! numbers.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 

@@ -103,12 +103,12 @@ pub enum Import {
         /// The character encoding of the logs, such as windows-1252 [default: UTF-8, or as given by a byte order mark]
         #[arg(long, value_name = "NAME", value_parser = encoding::parse)]
         encoding: Option<&'static Encoding>,
-        /// Accept any text file. Only `[HH:MM] <nick> text` and `[HH:MM]  * nick action` are recognised; other lines
-        /// become system messages
+        /// Accept any text file, even if it does not look like an IRC log. Only lines of the form `[HH:MM] <nick> text`
+        /// or `[HH:MM] * nick action` are recognised; other lines become system messages
         #[arg(long)]
         raw: bool,
-        /// A file of replies from which threads are built. Its line `12 15 -` means that log line 15 replies to log
-        /// line 12, counting from 0
+        /// A file that says which log lines reply to which, so that they are imported as threads. For example, the line
+        /// `12 15 -` in this file means that log line 15 replies to log line 12, counting from 0
         #[arg(long, value_name = "FILE")]
         threads: Option<PathBuf>,
         /// The number of lines to send per request, from 1 to 1000
@@ -207,8 +207,8 @@ fn sources(
         let Some(name) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else {
             return Err(Failure::Usage(format!("{} is not a file", path.display())));
         };
-        // Files with the same name would have the same keys, so the second file's lines would be mistaken for the first
-        // file's.
+        // Files with the same name would get the same client ids and idempotency keys, so the second file's lines would
+        // be mistaken for the first file's.
         if !names.insert(name.clone()) {
             return Err(Failure::Usage(format!(
                 "two files are called {name}: rename one, because lines are identified by file name"

@@ -50,7 +50,7 @@ fn split_clock(line: &str) -> Option<(Minutes, &str)> {
 
 fn two_digits(text: &str) -> Option<(u16, &str)> {
     let (digits, rest) = text.split_at_checked(2)?;
-    // `parse` alone would also accept "+1".
+    // Check the digits first, because `str::parse` would also accept "+1".
     if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }

@@ -22,8 +22,8 @@ const BATCH_BYTES_MAX: usize = 3 << 20;
 /// The number of users created concurrently: enough to share the Raft log's fsyncs, but few enough not to crowd out
 /// other clients.
 const USERS_AT_ONCE: usize = 64;
-/// How long after its last change a file may still have an incomplete last line. Programs write logs in blocks that can
-/// end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
+/// A file that was modified within this time may still have an incomplete last line. Programs write logs in blocks that
+/// can end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
 const PARTIAL_LINE_AGE_MAX: Duration = Duration::from_mins(5);
 
 /// The summary of an import.
@@ -176,7 +176,7 @@ async fn ensure_room(client: &Client, room: &str) -> Result<(Room, Made), Failur
     }
     match client.create_room(&new).await {
         Ok(room) => Ok((room, Made::Now)),
-        // Another import made it meanwhile.
+        // Another import has created the room in the meantime.
         Err(error) if error.code() == Some("already_exists") => Ok((client.room(room).await?, Made::Before)),
         Err(error) => Err(error.into()),
     }
@@ -203,8 +203,8 @@ async fn find_lines(client: &Client, room: &Room, sources: &mut [Source]) -> Res
     }
 }
 
-/// Fails if the room has a message with the same key as a line of the file, but with different content. Runs before
-/// anything is sent.
+/// Fails if the room has a message with the `client_id` of one of the file's lines, but with different content. Runs
+/// before anything is sent.
 async fn compare_lines(source: &mut Source, total: u64) -> Result<(), Failure> {
     let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
     while lines.number < total
@@ -258,7 +258,8 @@ impl Importer<'_> {
                 continue;
             }
             if let Some(root) = self.threads.root_of(lines.number) {
-                // If the thread's root is in the pending batch, send the batch first to learn the root's seq.
+                // If the first message of this line's thread is in the unsent batch, send the batch now to learn that
+                // message's seq.
                 if !batch.messages.is_empty() && root >= batch.line {
                     self.send(source, std::mem::take(&mut batch))
                         .await

@@ -84,7 +84,8 @@ mod tests {
 
     #[test]
     fn indirect_replies_belong_to_the_root_line() {
-        // Line 4 starts a conversation. Line 3 replies to 0, and line 5 replies to both 3 and 4.
+        // The input counts lines from 0, and the result from 1. In the input, line 4 starts a conversation, line 3
+        // replies to 0, and line 5 replies to both 3 and 4.
         assert_eq!(parse("0 3 -\n4 4 -\n4 5 -\n3 5 -\n5 9 -\n"), [(4, 1), (6, 1), (10, 1)]);
         assert_eq!(parse("\u{feff}0 1 -\r\n\r\n  1 2\r\n"), [(2, 1), (3, 1)]);
         assert_eq!(parse(""), []);

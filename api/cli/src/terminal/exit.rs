@@ -125,7 +125,8 @@ impl Failure {
         }
     }
 
-    /// Returns the failure as an RFC 9457 problem. If the cluster sent a problem, that one is used.
+    /// Returns the failure as an RFC 9457 problem object. If the cluster responded with such an object, that one is
+    /// used.
     fn problem(&self) -> Problem {
         let made = |title: &str, status: u16, code: &str| Problem {
             type_: "about:blank".into(),

@@ -1,4 +1,4 @@
-//! What all commands share to talk to their caller: output, errors and exit codes, input, progress and signals.
+//! The terminal handling that all commands share: output, errors and exit codes, input, progress and signals.
 
 pub mod exit;
 pub(crate) mod input;

@@ -12,7 +12,7 @@ pub struct Progress {
     shown: Renderer,
     began: Instant,
     total: u64,
-    /// The position at which this run started. Earlier work does not count towards the rate.
+    /// The amount of work that was already done when this run started. It does not count towards the rate.
     start: u64,
 }
 

@@ -37,7 +37,8 @@ pub(super) struct LastFailures(Vec<(usize, Retry)>);
 impl LastFailures {
     pub(super) fn record(&mut self, node: usize, again: Retry) {
         let spoke_before = self.0.iter().any(|(other, _)| *other == node);
-        // An attempt cut short by the deadline says nothing new about the node.
+        // An attempt that the call's deadline cut short says nothing new about the node, so keep the node's earlier
+        // failure.
         if again.cut_short && spoke_before {
             return;
         }

@@ -27,7 +27,8 @@ impl Limits {
     }
 }
 
-/// Heartbeats and consumers do not inherit these limits from the client that starts them.
+/// Heartbeat tasks and consumers do not inherit the deadline, lock condition or circuit breaker of the client that
+/// starts them.
 impl Client {
     /// Returns a client whose calls all end by `until`, including any waiting. Use it to give several calls one shared
     /// deadline. If this client already has an earlier deadline, that one applies. A write that is cut off fails with

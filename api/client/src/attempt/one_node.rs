@@ -14,12 +14,12 @@ use crate::error::Error;
 
 /// The header that names the node that a request is for, so that other nodes can refuse it.
 const FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
-/// The number of responses from wrong nodes behind a load balancer after which the next URL is tried. With a random
-/// choice among five nodes, the chance of this many misses in a row is below one in a million.
+/// After this many responses from the wrong nodes behind a load balancer, the next URL is tried. With a random choice
+/// among five nodes, the chance of this many misses in a row is below one in a million.
 const MISSES_MAX: u32 = 64;
-/// The number of responses from a wrong node after which the next URL is tried, if only one node has ever responded at
-/// this URL. A load balancer that chooses randomly between two nodes has a chance below one in a million of picking the
-/// same one this many times.
+/// If only one node has ever responded at a URL, and it is the wrong one, the next URL is tried after this many
+/// responses. A load balancer that chooses randomly between two nodes has a chance below one in a million of picking
+/// the same one this many times.
 const MISSES_AT_ONE_NODE_MAX: u32 = 20;
 /// The maximum random pause between tries. Without it, parallel requests could match the cycle of a round-robin load
 /// balancer and always reach the wrong node.

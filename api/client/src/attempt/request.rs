@@ -160,9 +160,9 @@ impl Request {
         }
     }
 
-    /// Returns whether this error status shows that an earlier, uncertain attempt succeeded: 404 after a delete, 401
-    /// after a sign-out, or 412 after a release. Requests with a key do not need this, because the node returns the
-    /// original response.
+    /// Returns whether this error status shows that an earlier attempt of unknown outcome succeeded: 404 after a
+    /// delete, 401 after a sign-out, or 412 after a lock release. Requests with an idempotency key do not need this,
+    /// because the node returns the original response.
     pub(super) fn implies_earlier_success(&self, status: StatusCode, uncertain: bool) -> bool {
         let gone = match self.retry_policy {
             RetryPolicy::Idempotent if self.method == Method::DELETE => StatusCode::NOT_FOUND,

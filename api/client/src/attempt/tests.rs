@@ -166,7 +166,7 @@ async fn a_node_without_a_leader_is_asked_again_without_waiting_for_its_retry_af
     let node = FakeNode::start(|_, n| match n {
         0 => match refused(503, "no_leader", "not_applied") {
             Reply::Whole(status, mut headers, body) => {
-                // Later than the client's deadline.
+                // This `Retry-After` ends later than the client's deadline.
                 headers.push(("Retry-After", "60".into()));
                 Reply::Whole(status, headers, body)
             }
@@ -496,7 +496,7 @@ async fn a_removal_whose_answer_was_lost_is_done_when_the_node_is_gone() {
         let removed = client(&[&node.url]).remove_node(3).await;
         assert_eq!(removed.is_ok(), done, "{removed:?}");
     }
-    // A write with a key gets the first attempt's result on a retry, so a 404 is a real refusal.
+    // A retry of a write with an idempotency key gets the first attempt's result, so a 404 is a real refusal.
     let node = FakeNode::start(|_, n| match n {
         0 => refused(504, "commit_unknown", "unknown"),
         _ => refused(404, "not_found", "not_applied"),

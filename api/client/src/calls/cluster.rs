@@ -29,8 +29,8 @@ pub struct Cluster {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<u64>,
     pub term: u64,
-    /// The number of further voter failures that the cluster can survive. Only voters that respond and are up to date
-    /// count as working.
+    /// The number of further voting nodes that may fail without stopping the cluster. Only voters that respond and are
+    /// up to date count as working.
     pub failures_tolerated: u64,
     /// The membership changes that are in progress or have recently ended.
     pub changes: Vec<Change>,

@@ -121,7 +121,7 @@ async fn an_error_nacks_the_rest_of_the_room_and_a_stop_drains_the_others() {
 async fn a_poll_keeps_its_key_through_an_outage_and_a_refusal_ends_the_member() {
     let node = node(|poll| match poll {
         0 => Reply::Close,
-        // This refusal says nothing about the first attempt, so the call's outcome is unknown.
+        // This refusal does not show whether the first attempt was applied, so the call's outcome is unknown.
         1 => json(400, problem(400, "bad_request", "not_applied")),
         2 => json(
             200,

@@ -75,8 +75,8 @@ impl Work {
         if self.abandoned {
             return;
         }
-        // If a change is redelivered, the store has already ended the earlier deliveries of its room. Drop any of those
-        // that are still waiting here.
+        // If a change is redelivered, the store has already cancelled all earlier deliveries from its room. Drop any of
+        // those that are still waiting here.
         let repeated = deliveries
             .iter()
             .filter(|new| new.attempt > 1 && !is_of_deleted_room(new));
@@ -154,7 +154,8 @@ impl Work {
         self.nacks.splice(..0, nacks);
     }
 
-    /// Drops all deliveries and receipts and accepts no more. The store will redeliver the changes in order.
+    /// Drops all waiting deliveries and all unsent acks and nacks, and accepts no more. The store will redeliver the
+    /// changes in order.
     pub(super) fn abandon(&mut self) {
         self.abandoned = true;
         self.waiting.clear();

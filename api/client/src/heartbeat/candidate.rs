@@ -43,7 +43,7 @@ pub struct Candidacy {
 
 #[derive(Debug, Default)]
 struct CandidateState {
-    /// The candidate's term as leader. `None` if it is not the leader.
+    /// The candidate's current period of leadership. `None` if it is not the leader.
     term: Option<Term>,
     /// The refusal that stopped the heartbeats.
     refused: Option<Error>,

@@ -46,7 +46,8 @@ impl RenewingLock {
             token: guard.token(),
             pace,
         };
-        // Waiting for the lock may have used up part of the ttl.
+        // Waiting for the lock may have used up part of the ttl, so schedule the first renewal by the time that is
+        // left.
         let due = now + left.saturating_sub(pace.ttl * 2 / 3);
         Ok(Self {
             client: client.without_call_options(),

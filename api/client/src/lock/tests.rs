@@ -140,7 +140,7 @@ async fn a_wait_that_ends_before_its_time_is_begun_anew() {
     let left = wait_of(&received[1]).unwrap();
     assert!((50_000..60_000).contains(&left), "{left} ms");
 
-    // Without a wait, or with the caller's own key, a refusal is final.
+    // If the caller does not wait for the lock, or sets its own idempotency key, a refusal is final.
     let node = FakeNode::start(|_, _| refused(409, "lock_held")).await;
     let client = client(&[&node.url]);
     let error = client.acquire_lock("l", &wanted(0)).await.unwrap_err();
@@ -245,7 +245,7 @@ async fn renewals_and_releases_take_only_the_callers_key() {
     let received = node.received();
     assert_eq!([key(&received[2]), key(&received[3])], ["k1", "k2"]);
 
-    // A guard uses the caller's key only for the acquisition.
+    // A guard uses the caller's idempotency key only to acquire the lock.
     let guard = LockGuard::acquire(&client.with_key("k3").unwrap(), "l", &wanted(0)).await;
     guard.unwrap().release().await.unwrap();
     let received = node.received();

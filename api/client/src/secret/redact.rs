@@ -84,8 +84,8 @@ fn key(text: &str, label: usize, start: usize) -> Option<Range<usize>> {
     let begins = text[..label].rsplit("-----").next()?.starts_with("BEGIN");
     let rest = &text[start..];
     let body = rest.split("-----").next()?.split(QUOTES).next()?;
-    // Skip a BEGIN line that an error message mentions in parentheses. Keep the backslash of an escaped quote, so that
-    // JSON stays valid.
+    // A BEGIN line that is followed by `)` is only mentioned in an error message, so there is no key to redact. Do not
+    // redact a trailing backslash: it escapes a quote, and JSON would become invalid without it.
     (begins && !rest.starts_with(')')).then_some(start..start + body.trim_end_matches('\\').len())
 }
 

@@ -17,8 +17,8 @@ use crate::wire::socket::SocketProblem;
 
 /// How much longer the client waits than the node's time-out, so that the node's own time-out error can arrive.
 const GRACE: Duration = Duration::from_secs(1);
-/// The maximum number of consecutive reconnects to a reported leader. During a leader change, two nodes may each name
-/// the other.
+/// The maximum number of times in a row that the socket reconnects to the node that was reported as leader. During a
+/// leader change, two nodes may each report the other.
 const HOPS_MAX: u32 = 2;
 /// The time-out for closing a connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -32,7 +32,7 @@ pub(super) struct Driver {
     is_closed: bool,
 }
 
-/// An open connection, with its node's URL and index in the route.
+/// An open connection, with its node's URL and the node's index in the client's list of nodes.
 struct NodeConnection {
     connection: Connection,
     node: usize,

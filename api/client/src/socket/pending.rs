@@ -34,7 +34,7 @@ pub(super) struct Pending {
     /// Whether an earlier attempt may have been applied.
     uncertain: bool,
     failures: u32,
-    /// The time of the first of the latest consecutive disk-full errors.
+    /// The time at which the current series of "disk full" errors began.
     full_since: Option<Instant>,
     last_problem: Option<Box<Problem>>,
     last_error: String,
@@ -119,9 +119,11 @@ impl Pending {
         self.answer(Err(error));
     }
 
-    /// Fails the send after a final refusal. If an earlier attempt may have been applied, the outcome stays unknown
-    /// unless the status is 422. The node sends a 422 only after looking up the `client_id` (the id has a different
-    /// text, or the message to reply to is missing).
+    /// Fails the send after a final refusal.
+    ///
+    /// If an earlier attempt may have been applied, the outcome stays unknown unless the status is 422. A 422 is
+    /// conclusive, because the node sends it only after looking up the `client_id`. It means that the id was used with
+    /// a different text, or that the message to reply to is missing.
     pub(super) fn refuse(self, problem: Problem) {
         let error = if self.uncertain && problem.status != 422 {
             self.unknown(format!("a retry was refused: {}", problem.detail))

@@ -267,7 +267,8 @@ async fn sends_in_flight_are_bounded() {
     const LAST: usize = super::IN_FLIGHT_MAX - 1;
     let full = Arc::new(Notify::new());
     let told = Arc::clone(&full);
-    // Answer only the last send that fits, so that the waiting send gets its permit.
+    // Answer only the last send within the limit on sends in flight. That frees one permit for the send that is
+    // waiting.
     let node = FakeNode::start(1, move |number, frame| match number {
         LAST => sent(frame, 1),
         super::IN_FLIGHT_MAX => {

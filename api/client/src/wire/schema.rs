@@ -137,7 +137,8 @@ words! {
     Token { "type": "integer", "minimum": 0, "maximum": NUMBER_MAX, "examples": [17_592_186_044_458_u64] }
     /// The mode in which to acquire a lock: alone, or together with other shared holders.
     LockModeAsked { "type": "string", "enum": ["exclusive", "shared"], "default": "exclusive" }
-    /// An opaque marker for a point in the store's history, from which a reader can resume.
+    /// An opaque marker for a point in the store's history of changes. A client passes it back to resume a stream or
+    /// feed from that point.
     Position { "type": "string", "pattern": "^[0-9]+\\.[0-9]+\\.[0-9]+(\\.[0-9]+)?$", "examples": ["1.1.907"] }
     /// A node's id.
     NodeId { "type": "integer", "minimum": 1, "maximum": NUMBER_MAX, "examples": [4] }
@@ -166,7 +167,7 @@ words! {
     }
     /// Milliseconds after which a delivery that was not acknowledged is delivered again.
     Visibility { "type": "integer", "minimum": 100, "maximum": 3_600_000, "default": 30_000, "examples": [30_000] }
-    /// The number of failed deliveries after which a change becomes a dead letter.
+    /// The number of failed deliveries after which a change is moved to the list of dead letters.
     AttemptsMax { "type": "integer", "minimum": 1, "maximum": 1000, "default": 10, "examples": [10] }
     /// The maximum number of deliveries in one response.
     DeliveriesMax { "type": "integer", "minimum": 1, "maximum": 1000, "default": 100, "examples": [100] }
@@ -174,7 +175,8 @@ words! {
     PollWait { "type": "integer", "minimum": 0, "maximum": 60_000, "default": 0, "examples": [0] }
     /// The `id` of a delivery.
     DeliveryId { "type": "string", "pattern": "^[0-9]+-[0-9]+$", "examples": ["12-1"] }
-    /// Milliseconds before the room's changes are delivered again.
+    /// Milliseconds to wait after a `nack` (negative acknowledgement) before the changes of the same room are delivered
+    /// again.
     NackDelay { "type": "integer", "minimum": 0, "maximum": 3_600_000, "default": 0, "examples": [1000] }
     /// A human-readable reason: 1 to 1024 bytes without control characters.
     BusReason {
@@ -186,7 +188,8 @@ words! {
         "type": "string", "maxLength": 2048, "pattern": "^https?://[!-~]+$",
         "examples": ["https://crm.example.com/chat"]
     }
-    /// Milliseconds after which a candidate or an instance is removed, unless the request is repeated.
+    /// Milliseconds after which an election candidate or a service instance is removed, unless the request is repeated
+    /// as a heartbeat.
     HeartbeatTtl { "type": "integer", "minimum": 100, "maximum": 3_600_000, "examples": [10_000] }
     /// The address of a service instance: `host:port`.
     InstanceAddress { "type": "string", "pattern": "^[^/]+:[0-9]{1,5}$", "examples": ["10.0.0.5:8080"] }
@@ -194,7 +197,8 @@ words! {
     RecordKey { "type": "string", "minLength": 1, "maxLength": 256, "examples": ["longjing"] }
     /// Milliseconds after which a record is deleted: up to a year.
     RecordTtl { "type": "integer", "minimum": 100, "maximum": 31_622_400_000_u64, "examples": [60_000] }
-    /// A path of this API, percent-encoded as in a separate request.
+    /// The path of one operation in a transaction. It is percent-encoded as if the operation were sent as a separate
+    /// request.
     TxnPath { "type": "string", "pattern": "^/v1/", "examples": ["/v1/records/stock/longjing"] }
 }
 

@@ -11,8 +11,8 @@ pub const SUBPROTOCOL: &str = "quorate.v1";
 /// The prefix for passing a token as a subprotocol, for browsers, which cannot set headers on a WebSocket.
 pub const BEARER_SUBPROTOCOL: &str = "bearer.";
 
-/// A frame from the client, without the features of later versions; [`SocketFrame`] has them all. The client chooses
-/// `id`, and the response has the same one.
+/// One of the basic frames that a client can send. [`SocketFrame`] also has the frames that later versions added. The
+/// client chooses `id`, and the response carries the same `id`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum SocketRequest<'a> {
@@ -121,7 +121,7 @@ pub struct Follow<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Position")]
     pub position: Option<&'a str>,
-    /// Up to 500 users whose `presence` events to include.
+    /// The users, at most 500, for whom the feed includes `presence` events.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<schema::Name>", length(max = 500))]
     pub presence: Option<&'a [String]>,
@@ -154,7 +154,7 @@ pub enum SocketFeed {
     },
 }
 
-/// The options of a send that are headers in an HTTP request.
+/// The options for sending a message over the WebSocket. An HTTP request passes the same options as headers.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub struct SendConditions<'a> {
     /// The equivalent of the `Idempotency-Key` header.
@@ -205,7 +205,8 @@ pub enum SocketAnswer {
         #[serde(skip_serializing_if = "Option::is_none")]
         id: Option<String>,
         problem: SocketProblem,
-        /// The position of the state against which the request was refused, if the state was consulted.
+        /// The position in the store's history at which the request was refused. It is absent if the request was
+        /// refused without consulting the stored state.
         #[serde(skip_serializing_if = "Option::is_none")]
         position: Option<String>,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -226,7 +227,8 @@ pub struct Hello {
     pub in_flight_max: u64,
     /// The maximum size of a frame in bytes.
     pub frame_bytes_max: u64,
-    /// The silence after which the node sends a ping. It closes the socket if the silence lasts for another interval.
+    /// The time in milliseconds without any frame from the client after which the node sends a ping. The node closes
+    /// the socket if the client stays silent for another such interval.
     pub ping_interval_ms: u64,
 }
 

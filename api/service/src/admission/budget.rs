@@ -1,11 +1,11 @@
-//! Limits the bytes that a node holds in memory for its callers, in total and per caller.
+//! Limits the bytes that a node holds in memory for its callers, in total and per caller. Small requests count only
+//! against the total, so that their caller need not be looked up. Large requests together may use three quarters of the
+//! total, and those of one caller may use a quarter.
 //!
-//! Small requests count only against the total, so that their caller need not be looked up. Large requests together get
-//! three quarters of the total, and those of one caller a quarter. Two exceptions let every valid request succeed. A
-//! body may exceed one of these limits if nothing else counts against that limit. A response larger than a quarter
-//! counts as only a quarter.
+//! Two exceptions let every valid request succeed. A body may exceed one of these limits if nothing else counts against
+//! that limit. A response larger than a quarter of the total is counted as only a quarter.
 //!
-//! Streams are not refused. They wait until there is space, and then count the bytes that they have read.
+//! Event streams are never refused. They wait until there is space, and then count the bytes that they have read.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -44,7 +44,8 @@ struct Inner {
     oversized_max: usize,
     /// Wakes the streams that wait for space.
     freed: Notify,
-    /// A single permit, held by the one body that may expand far beyond the size limit. See [`Budget::grow_expanded`].
+    /// A semaphore with one permit. Only the request that holds it may have a body that grows far beyond the size limit
+    /// when it is converted to canonical JSON. See [`Budget::grow_expanded`].
     expanded: Arc<Semaphore>,
     refused: IntCounter,
     what: &'static str,
@@ -62,7 +63,8 @@ struct Used {
     by_caller: HashMap<RateKey, usize>,
 }
 
-/// Bytes reserved from a [`Budget`], released on drop. The default is the empty share of a small request.
+/// A reservation of bytes in a [`Budget`], released on drop. The default value is an empty reservation for a small
+/// request.
 #[derive(Default)]
 pub struct Share {
     budget: Option<Budget>,
@@ -89,7 +91,8 @@ impl Budget {
         Self::new(limits.bodies_bytes_max, 0, "request bodies", "body_bytes", metrics)
     }
 
-    /// Creates the budget that divides the share of unauthenticated callers among their addresses.
+    /// Creates the memory budget for the request bodies of unauthenticated callers. Together they get a quarter of the
+    /// limit for bodies, and each IP address counts as one caller.
     pub(crate) fn of_anonymous_bodies(limits: &Limits, metrics: &Metrics) -> Self {
         Self::new(limits.bodies_bytes_max / 4, 0, "request bodies", "body_bytes", metrics)
     }
@@ -111,7 +114,7 @@ impl Budget {
         }))
     }
 
-    /// Grows the share to a total of `bytes`. Fails with 429 if there is no space.
+    /// Grows the reservation `share` to a total of `bytes`. Fails with 429 if the budget has no space.
     pub fn grow(&self, share: &mut Share, bytes: usize) -> Result<(), Error> {
         let (bytes_max, quarter) = (self.0.bytes_max, self.0.bytes_max / 4);
         let is_oversized = self.0.oversized_max > 0 && share.is_large && bytes > quarter && bytes <= bytes_max;
@@ -209,8 +212,9 @@ impl Budget {
         self.grow(share, bytes.max(with_copies))
     }
 
-    /// Like `grow`, for a body whose canonical form has `bytes` bytes. Only one body at a time may expand far beyond
-    /// the body size limit, because the log, the peer connections and the state each copy it again.
+    /// Like `grow`, for a body that has `bytes` bytes after conversion to canonical JSON. Only one body at a time may
+    /// grow far beyond the body size limit in that conversion, because the Raft log, the peer connections and the state
+    /// each make another copy of it.
     pub fn grow_expanded(&self, share: &mut Share, bytes: usize, limits: &Limits) -> Result<(), Error> {
         if bytes > limits.body_bytes_max.saturating_add(limits.body_bytes_max / 4) {
             let permit = Arc::clone(&self.0.expanded).try_acquire_owned();
@@ -234,7 +238,8 @@ impl Budget {
 }
 
 impl Share {
-    /// Returns an empty share for a large request. `None` means root, which has no per-caller limit.
+    /// Returns an empty memory reservation for a large request. `caller` is `None` for the root user, who has no
+    /// per-caller limit.
     pub fn large(caller: Option<RateKey>) -> Self {
         Self {
             budget: None,
@@ -251,7 +256,7 @@ impl Share {
         self.is_large
     }
 
-    /// Applies `change` to each node-wide total that includes this share.
+    /// Applies `change` to each node-wide byte counter that includes this reservation.
     fn update_totals(&self, used: &mut Used, change: impl Fn(&mut usize)) {
         if self.events == Some(Events::Shared) {
             return;

@@ -67,7 +67,7 @@ impl CallerPermits {
 }
 
 impl Head {
-    /// Waits for a permit, behind the other callers' first requests.
+    /// Waits for a permit. Only requests at the head of their callers' queues can be ahead of this one.
     pub(crate) async fn acquire(self) -> WorkPermit {
         let any = self.all.acquire_owned().await.expect("the semaphore is never closed");
         WorkPermit {

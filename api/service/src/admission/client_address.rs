@@ -19,8 +19,8 @@ pub fn of(parts: &Parts, trusted: &[IpNet]) -> Option<IpAddr> {
     Some(client_address(peer.ip(), &parts.headers, trusted))
 }
 
-/// Returns the address that limits count for a client. For IPv6 this is the /64 network, because one host can use any
-/// address in it.
+/// Returns the address under which per-address limits count a client. For IPv6 this is the /64 network, because one
+/// host can use any address in it.
 pub fn network(address: Option<IpAddr>) -> IpAddr {
     match address {
         None => IpAddr::V6(Ipv6Addr::UNSPECIFIED),

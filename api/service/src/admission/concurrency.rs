@@ -1,10 +1,9 @@
 //! Limits the number of concurrent requests in each class. Every class has its own permits, so reads that wait for a
-//! majority cannot block writes, and neither can block administrative requests.
+//! majority cannot block writes, and neither can block administrative requests. Requests do not wait for a permit. If
+//! none is free, the request is refused and the client retries on any node.
 //!
-//! Requests do not wait for a permit. If none is free, the request is refused and the client retries on any node.
-//!
-//! The first half of a class's permits is open to everyone, so the caller usually need not be looked up. A single
-//! caller can take at most a quarter of the second half.
+//! While less than half of a class's permits are in use, no per-caller limit applies, so the caller usually need not be
+//! looked up. Of the remaining half, a single caller can take at most a quarter.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -162,7 +161,7 @@ impl ConcurrencyLimiter {
                 },
                 refused: metrics.refused.with_label_values(&[class.label()]),
                 shared: match class {
-                    // `files::transfer_slots` applies the per-caller limits for these.
+                    // File transfers have no per-caller limit here, because `files::transfer_slots` applies one.
                     Class::Upload | Class::Download => 0,
                     _ => places / 2,
                 },

@@ -1,7 +1,9 @@
-//! Charges the rows that a query reads to the response budget as they are read, so that a list that does not fit is
-//! abandoned before it is in memory. The counting happens in the view and therefore covers every query.
+//! Counts the rows that a query reads against the memory budget for responses while they are read. So a list that does
+//! not fit is abandoned before all of it is in memory. The counting happens in the `View` through which queries read
+//! the state, so it covers every query.
 //!
-//! A query first runs as `Limited`, without a permit. If it reads too much, it runs again as `Metered`.
+//! A query first runs as `Limited`, without a permit for expensive work. If it reads too much, it runs again as
+//! `Metered`.
 
 use std::cell::{Cell, RefCell};
 

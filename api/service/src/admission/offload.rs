@@ -21,7 +21,8 @@ pub const HUGE_BYTES: usize = 256 << 10;
 /// The maximum number of one caller's large reads that may wait for a permit. It equals the number of streams of an
 /// HTTP/2 connection. Each waiting read still occupies a read slot.
 const READS_PER_CALLER_MAX: usize = 256;
-/// The number of small reads that lagging event streams may make between two polls of the runtime's sockets and timers.
+/// The number of small reads that lagging event streams may make before the Tokio runtime next polls its sockets and
+/// timers. The limit keeps these reads from starving other tasks.
 const PACED_MAX: usize = 2;
 
 /// Limits how many large bodies are parsed and large responses are built at once, and thereby their CPU and memory use.
@@ -36,8 +37,8 @@ pub struct WorkPermits {
     reads: CallerPermits,
     /// Permits for streams that are catching up, one per two cores.
     backlogs: CallerPermits,
-    /// Permits for large events that are encoded once for all readers of a room, one per two cores. They are separate
-    /// so that these events do not wait behind backlogs.
+    /// Permits for encoding large events that all readers of a room share, one per two cores. They are separate so that
+    /// live events do not wait behind streams that are catching up.
     tails: Semaphore,
     paced: Arc<Semaphore>,
 }

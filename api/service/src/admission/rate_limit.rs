@@ -134,7 +134,8 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
     pub fn check_more(&self, key: &K, more: u32) -> Option<Verdict> {
         let more = NonZeroU32::new(more.min(self.rate.burst.get() - 1))?;
         let mut verdict = self.verdict(self.gcra.check_key_n(key, more).ok()?);
-        // A retry must take its first token again, so add the time to refill that one.
+        // A retry of the request must also take the first token again, so add the refill time of one token to the time
+        // that the client must wait.
         let one = Duration::from_secs(1) / self.rate.per_s.get();
         verdict.wait = verdict.wait.map(|wait| wait + one);
         Some(verdict)

@@ -1,4 +1,4 @@
-//! The settings for accounts, and the caller that a token claims to be.
+//! The authentication settings, and the mapping from a bearer token to the caller that it identifies.
 
 use ipnet::IpNet;
 use quorate_state_machine::Caller;
@@ -16,7 +16,7 @@ pub struct Accounts {
     pub root_token: Option<RootToken>,
     /// Whether a caller without a token may create an account when accounts are enforced.
     pub sign_up_open: bool,
-    /// The lifetime of a session, measured on the replicated clock.
+    /// The lifetime of a session, measured on the cluster's replicated clock, which stops while there is no leader.
     pub session_ttl_ms: u64,
     /// External token issuers that are trusted to sign users in.
     pub issuers: Vec<Issuer>,

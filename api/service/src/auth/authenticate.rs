@@ -1,6 +1,7 @@
 //! Identifies the caller outside of commands and queries, for authentication and for per-caller limits.
 //!
-//! An argument `claimed` is the caller that a request's credentials name, or `None` if they name nobody.
+//! In this module, the argument `claimed` is the caller according to the request's credentials, before they are
+//! verified. It is `None` if the credentials identify no caller.
 
 use std::time::Instant;
 
@@ -14,7 +15,8 @@ use crate::replica::{Level, ReadOptions, ReplicaError, deadline_with_slack};
 use crate::service::Service;
 
 impl Service {
-    /// Fails if the caller is unknown. For requests that run no command or query, which would check this.
+    /// Fails if the caller is unknown. Commands and queries authenticate their caller themselves, so this is for
+    /// requests that run neither.
     ///
     /// A caller that this node knows is accepted without a quorum. An unknown caller is checked again with a
     /// linearizable read, because they may have just signed in on another node.
@@ -68,10 +70,9 @@ impl Service {
         Some(user.map_or(RateKey::Anonymous, |user| RateKey::User(user.id)))
     }
 
-    /// Returns the key for the caller's share of the concurrency limits, or `None` if the caller has no such limit.
-    ///
-    /// Root, services and admins are exempt, because they act for many users. If accounts are not enforced, everyone is
-    /// exempt, because anyone can act as root.
+    /// Returns the key under which the per-caller concurrency limits count this caller, or `None` if the caller is
+    /// exempt. Root, services and admins are exempt, because they act for many users. If authentication is not
+    /// enforced, everyone is exempt, because anyone can act as root.
     pub async fn limited_caller(&self, claimed: impl FnOnce() -> Option<Caller>) -> Option<RateKey> {
         match self.accounts.enforced {
             true => self.ordinary_caller(claimed()).await,
@@ -90,7 +91,8 @@ impl Service {
         }
     }
 
-    /// Takes a concurrency permit. The caller is identified only if the class is more than half full.
+    /// Takes a concurrency permit. The caller is looked up for the per-caller limit only if at least half of the
+    /// permits of the request class are in use.
     pub async fn acquire_permit(
         &self,
         class: Class,

@@ -17,8 +17,9 @@ use crate::error::{Error, Kind};
 /// The maximum number of concurrent hashes. Each takes 19 MiB and about 30 ms of CPU. Hashing uses at most half of the
 /// cores, leaving the rest to Raft and other requests. Beyond eight, the memory cost outweighs the time saved.
 const CONCURRENT_HASHES_MAX: usize = 8;
-/// The capacity of the queue. One core clears it in 3 s, which is less than the usual request time-out. When it is
-/// full, 429 goes to the new request, or to the last request from an address that has more requests waiting.
+/// The maximum number of requests that may wait to hash a password. One core clears a full queue in 3 s, which is less
+/// than the usual request time-out. When the queue is full, a new request gets 429. If another IP address has more
+/// requests waiting, the last request of that address gets the 429 instead.
 const WAITING_MAX: usize = 100;
 /// How long a request that sets a password waits in the queue before it fails with 429.
 const SET_WAIT_MAX: Duration = Duration::from_secs(3);
@@ -89,8 +90,8 @@ impl Hasher {
                 Err(error) => Err(error),
             };
             let prepared = normalize(&password);
-            // Older hashes are of the unnormalized password. They are not replaced, because a new hash would end the
-            // user's sessions.
+            // Also try the password as typed, because earlier releases hashed it without normalizing it. Such a hash is
+            // not upgraded, because changing the hash would end the user's sessions.
             Ok::<_, argon2::password_hash::Error>(
                 is_of_hash(&prepared)? || (prepared != password && is_of_hash(&password)?),
             )

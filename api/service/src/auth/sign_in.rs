@@ -1,8 +1,8 @@
-//! Exchanges a password, a JWT or a password reset token for access, with the rate limits and the audit that every
-//! protocol must share.
+//! Signs users in with a password or a JWT, and resets passwords with a reset token. The rate limits and the auditing
+//! are here, so that every client protocol shares them.
 //!
-//! The client has no session yet, so each function takes a context that is anonymous and acts as root. The protocol
-//! validates the arguments first.
+//! The client has no session yet, so each function takes an anonymous context in which the node acts as root. The
+//! protocol's handler validates the arguments first.
 
 use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};

@@ -31,8 +31,8 @@ pub struct Download {
     held: (Permit, TransferSlot),
 }
 
-/// Opens the file, scaled down to `size_max` if that is given. With a `link`, the context must act as root, and the
-/// access of the link's user is checked.
+/// Opens the file, scaled down to `size_max` if that is given. For a download through a signed `link`, `context` must
+/// have root as its caller, and access is checked for the user named in the link.
 pub async fn open(
     service: &Service,
     context: &Context<'_>,
@@ -83,8 +83,8 @@ impl Download {
     }
 }
 
-/// Checks the link against the file's key, and counts the request for the link's user. All refusals give the same
-/// error, so that a forged link cannot reveal who may read which file.
+/// Verifies the link's signature with the file's key, and counts the request against the rate limit of the link's user.
+/// All refusals give the same error, so that a forged link cannot reveal who may read which file.
 fn check_link(
     service: &Service,
     link: &Link,

@@ -13,8 +13,8 @@ const TTL_S: u64 = 15 * 60;
 
 pub struct Link {
     pub user: UserId,
-    /// The expiry time on the nodes' wall clocks. The replicated clock would not do, as it stops while the cluster is
-    /// down.
+    /// The expiry time on the nodes' wall clocks. The cluster's replicated clock is not used, because it stops while
+    /// the cluster is down, which would extend the link's lifetime.
     pub expires_s: u64,
     signature: Vec<u8>,
 }

@@ -1,5 +1,6 @@
-//! Limits uploads that arrived completely but never became a file, for instance because the sender disconnected. Their
-//! bytes stay on disk for a while and count against no quota, so they need their own limit.
+//! Limits the bytes of unrecorded uploads. These arrived completely but were never recorded as a file in the state, for
+//! instance because the sender disconnected. Their bytes stay on disk for a while and count against no quota, so they
+//! need their own limit.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard};
@@ -10,13 +11,13 @@ use tokio::time::Instant;
 
 use crate::error::{Error, Kind};
 
-/// The interval at which all users' counts of unrecorded bytes are reset. By then the store has removed the oldest of
-/// those bytes.
+/// The interval at which the per-user counts of bytes that were uploaded but never recorded as a file are reset. By
+/// then the file store has removed the oldest of those bytes.
 const PERIOD: Duration = Duration::from_mins(90);
 /// The maximum number of users that are tracked. Further users are not counted.
 const USERS_MAX: usize = 50_000;
-/// The limit on a user's unrecorded bytes, as a multiple of the file quota. An upload that fills the quota can fail
-/// twice and still be retried.
+/// The limit on the bytes that a user has uploaded without their being recorded as a file, as a multiple of the file
+/// quota. An upload that fills the quota can fail twice and still be retried.
 const QUOTAS_MAX: u64 = 2;
 
 /// The bytes per user that were uploaded but never became a file. The mutex is held only briefly, never across an

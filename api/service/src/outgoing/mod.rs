@@ -188,8 +188,8 @@ fn new_client(resolver: &Resolver, trust: Option<&Trust>) -> reqwest::Result<Cli
         .timeout(TIMEOUT)
         .pool_idle_timeout(IDLE_TIMEOUT)
         .pool_max_idle_per_host(1)
-        // If the idle connection becomes available while a request is connecting, that attempt keeps running. So allow
-        // only one attempt at a time.
+        // Allow only one connection attempt at a time. If a request starts connecting and then uses a connection that
+        // has become idle, its attempt keeps running in the background, so attempts could pile up.
         .connector_layer(ConcurrencyLimitLayer::new(1))
         .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
         .build()

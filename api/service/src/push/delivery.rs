@@ -17,15 +17,16 @@ use crate::metrics::GaugeGuard;
 use crate::outgoing::SendError;
 use crate::replica::Level;
 
-/// How long after this node has claimed a notification for sending it may still start an attempt.
+/// The time limit for starting an attempt to deliver a notification. It counts from when this node claimed the
+/// notification, that is, reserved it so that no other node sends it.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
 /// The delay before the second attempt. It doubles with each further attempt.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 /// The age after which a notification is read from the state again before it is sent. In the meantime the user may have
 /// read the message, the message may have been redacted, or the device may have signed out.
 const FRESH_FOR: Duration = Duration::from_millis(500);
-/// If a notification has been queued for this long, the nodes are asked again whether a user feed has already delivered
-/// its message. They are also asked before each retry.
+/// If a push notification has been queued for this long, the sender asks all nodes again whether the user has already
+/// received the message through an open event feed. The sender also asks before each retry.
 const LATE_AFTER: Duration = Duration::from_secs(10);
 
 /// Starts a delivery to each of the user's devices. This node must already have claimed the notification, so that no

@@ -1,7 +1,7 @@
-//! Finds out whether a feed on any node has delivered a message to a user.
-//!
-//! Presence is too imprecise for this, because it shows a user as online for a minute after their last feed closes. So
-//! the sender asks the other nodes when a notification is due. A node that does not reply counts as having no feeds.
+//! Finds out whether a user has already received a message through an event feed on any node, in which case no push
+//! notification is needed. Presence is too imprecise for this, because it shows a user as online for a minute after
+//! their last feed closes. So the sender asks the other nodes when a notification is due. A node that does not reply
+//! counts as having no feeds.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard};
@@ -27,8 +27,8 @@ const ANSWERS_MAX: usize = 128;
 /// How long the node remembers up to which revision a closed feed delivered events. This is much longer than a
 /// failover.
 const CLOSED_FEED_TTL: Duration = Duration::from_secs(60);
-/// With more users than this, closed feeds are forgotten immediately. The request limits bound the number of open
-/// feeds.
+/// If more users than this are tracked, an event feed is forgotten as soon as it closes. Open feeds need no limit here,
+/// because the limits on concurrent requests bound their number.
 const USERS_MAX: usize = 100_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -51,15 +51,16 @@ pub struct Feeds {
     /// The lock is held only for lookups, never across an await.
     users: Mutex<HashMap<UserId, UserFeeds>>,
     answers: broadcast::Sender<FeedReply>,
-    /// The nodes that have replied during or since the last feed query that timed out. Other nodes get a shorter
-    /// time-out. `None` if no query has timed out. The lock is held only for a lookup.
+    /// The nodes that have replied during or since the last query about open feeds that timed out. All other nodes are
+    /// presumed down and get a shorter time-out. `None` if no query has timed out. The lock is held only for a lookup.
     responsive_nodes: Mutex<Option<BTreeSet<u64>>>,
 }
 
 #[derive(Default)]
 struct UserFeeds {
     open: usize,
-    /// The highest revision that a closed feed has delivered. A long poll closes each time it delivers a message.
+    /// The highest revision up to which a feed that is now closed delivered events to the user. It must be remembered
+    /// because a long poll closes each time it delivers a message.
     delivered: Revision,
     closed: Option<Instant>,
 }
@@ -136,8 +137,8 @@ impl Feeds {
     }
 }
 
-/// Returns the notifications whose messages no feed is delivering or has delivered. Pass at most
-/// [`USERS_PER_QUERY_MAX`] at once.
+/// Returns the notifications that still need to be sent, because no event feed is delivering or has delivered their
+/// message to the user. Pass at most [`USERS_PER_QUERY_MAX`] at once.
 pub(super) async fn undelivered(push: &Push, due: &[Due]) -> Vec<Due> {
     let users: BTreeSet<u64> = due.iter().map(|due| due.mark.user.0).collect();
     let (nonce, users) = (rand::random(), users.into_iter().collect());

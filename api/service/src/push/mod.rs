@@ -1,7 +1,8 @@
-//! Push notifications for users who have no feed open (docs/adr/0021-notifications.md).
+//! Push notifications for users who have no event feed open (docs/adr/0021-notifications.md).
 //!
-//! Start at `sender`, which follows the journal on the leader and claims the notifications that are due. `delivery`
-//! sends one notification to one device, within the limits of `queues`.
+//! Start at `sender`, which runs on the leader and reads the store's journal of changes. It claims each notification
+//! that is due with a replicated write, so that no other node sends it. `delivery` sends one notification to one
+//! device, within the limits of `queues`.
 
 mod delivery;
 pub mod feeds;
@@ -32,7 +33,8 @@ const LOG_TARGET: &str = "quorate_api::push";
 
 /// The time-out for reads and writes that the node makes on its own behalf.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a node that is shutting down keeps sending the notifications that it has claimed.
+/// How long a node that is shutting down keeps sending the push notifications that it has already reserved. No other
+/// node will send them.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub struct Push {
@@ -44,7 +46,7 @@ pub struct Push {
     pub feeds: Feeds,
     lanes: DeliveryQueues,
     vapid: OnceCell<Vapid>,
-    /// The running tasks that claim or deliver notifications.
+    /// The running tasks that reserve (claim) push notifications for this node or deliver them.
     tasks: TaskTracker,
     outcomes: IntCounterVec,
     pending: IntGauge,

@@ -22,8 +22,8 @@ const DEVICE_PENDING_MAX: usize = 256;
 const LIGHT_USER_PENDING: usize = 20;
 /// An origin that has accepted a notification within this time is making progress and is not considered stuck.
 const PROGRESS_WINDOW: Duration = Duration::from_secs(1);
-/// The maximum number of delayed notifications that recheck the feeds at once. Further ones wait, so that they do not
-/// crowd out other gossip.
+/// The maximum number of delayed notifications that may ask the other nodes at once whether an event feed has already
+/// delivered their message. Further ones wait, so that these queries do not crowd out other gossip between nodes.
 const FEED_RECHECKS_MAX: usize = 32;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -122,8 +122,9 @@ impl DeliveryQueues {
         }
     }
 
-    /// Returns whether the push server at `origin` is making progress on a backlog that is larger than one user can
-    /// cause. Further notifications for it should then stay in the journal, where a crash cannot lose them.
+    /// Returns whether the push server at `origin` is working through a backlog that is larger than one user can cause.
+    /// The sender should then delay claiming more notifications for that server. Unclaimed notifications survive a
+    /// crash of this node, but those in its queues do not.
     pub(super) fn is_busy(&self, origin: &str, now: Instant) -> bool {
         self.lock().get(&Key::Origin(origin.to_owned())).is_some_and(|lane| {
             lane.pending > USER_PENDING_MAX && lane.accepted_at.is_some_and(|at| at + PROGRESS_WINDOW > now)

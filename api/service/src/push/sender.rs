@@ -1,7 +1,9 @@
-//! Follows the journal on the leader, claims the notifications that are due, and starts their deliveries.
+//! Runs on the leader and reads the store's journal of changes to find the push notifications that are due. It claims
+//! them and starts their deliveries.
 //!
-//! A claim is a replicated write that advances the push cursor past those notifications. It prevents two nodes from
-//! sending the same notification. Running only on the leader just saves work.
+//! A claim is a replicated write that advances the stored push cursor past those notifications. It prevents two nodes
+//! from sending the same notification. Running only on the leader is therefore not needed for correctness, but it saves
+//! work.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
@@ -70,7 +72,8 @@ async fn wait_for_capacity(push: &Push, notices: &[Notification]) {
 }
 
 struct Sender {
-    /// The store's revision at each poll within the grace period.
+    /// The time and the store's revision at each poll within the last `GRACE`. They show which messages are old enough
+    /// to cause notifications.
     seen: VecDeque<(Instant, Revision)>,
     /// The cursor up to which all notifications have been handled.
     done: PushCursor,
@@ -89,7 +92,7 @@ impl Sender {
         }
     }
 
-    /// Handles all messages whose grace period is over.
+    /// Handles the notifications of all messages that are at least `GRACE` old.
     async fn catch_up(&mut self, push: &Arc<Push>) -> Result<(), PushError> {
         let now = Instant::now();
         self.seen.push_back((now, push.replica.status().position.revision));
@@ -108,8 +111,8 @@ impl Sender {
                     claimed = self.send(push, claimed, part).await?;
                 }
             }
-            // Also advance the stored cursor past skipped notifications. Otherwise the next leader could send a
-            // notification for a message that a feed has already delivered.
+            // Also advance the stored push cursor past notifications that were skipped because an event feed delivered
+            // their message. Otherwise the next leader could send those notifications.
             let passed_over = due.last().is_some_and(|last| last.mark > claimed);
             if claimed < end && (passed_over || self.claimed_at.elapsed() >= MARK_INTERVAL) {
                 self.claim(push, claimed, end).await?;

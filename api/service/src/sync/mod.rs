@@ -1,5 +1,5 @@
-//! What connected users learn as it happens: `hub` finds the events of each user's feed, and `presence` tracks who is
-//! typing and who is online.
+//! Live updates for connected users. `hub` finds the events of each user's feed, and `presence` tracks who is typing
+//! and who is online.
 
 pub mod hub;
 pub mod presence;

@@ -27,8 +27,8 @@ pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
 pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
 pub(crate) type Operations = List<LastWins<TxnOperation>, OPERATIONS_MAX>;
 type Deliveries = List<String, { DELIVERIES_MAX as usize }>;
-/// A set of event names that keeps at most one name more than there are events. A set that large must contain an
-/// invalid name, so further names are not needed to refuse the request.
+/// A set of event names from a request. It stores at most one more name than the number of valid event names. A set of
+/// that size must contain an invalid name, so the request can be refused without storing the rest.
 type Events = Set<{ wire::CHANGE_EVENTS.len() }>;
 
 /// A message to send, in a batch or alone. Its serialised form is hashed into the idempotency fingerprint of a

@@ -77,7 +77,7 @@ pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Re
     let (token, committed) = sign_in::with_jwt(&call.app, &context, terms, &jwt, device, own).await?;
     let SessionCreated { user, expires_at_ms } = &committed.result;
     let session = wire::Session {
-        // A session's number is the revision that created it.
+        // A session's id is the store revision at which the session was created.
         session: own.is_none().then_some(committed.position.revision.0),
         token: token.or_else(|| call.token()).unwrap_or_default(),
         expires_at: time::format_ms(*expires_at_ms),

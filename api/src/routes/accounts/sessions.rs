@@ -167,7 +167,8 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
 
 /// Ends the session that the request is made with.
 pub(super) async fn delete_current(call: Call) -> Result<Response, Problem> {
-    // Ignore the idempotency key. The token is invalid after the sign-out, so a retry could not be replayed.
+    // Ignore the idempotency key. The token is invalid after the sign-out, so a retry would fail authentication before
+    // it could get the stored result.
     let intent = call.write_intent()?.without_key();
     let committed = call.write(intent, EndSession).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))

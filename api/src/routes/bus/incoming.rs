@@ -170,7 +170,8 @@ async fn post(call: Call) -> Result<Response, Problem> {
         redirect: false,
     };
     let IncomingTarget { room, name, caller, .. } = authenticate_hook(&call, &token).await?;
-    // The request released its permit for parsing a large body while it waited for the hook lookup, so take another.
+    // Take a new permit for parsing a large body. The request released its first permit while it waited for the webhook
+    // to be looked up.
     let turn = call
         .app
         .long_work
@@ -201,7 +202,8 @@ async fn post(call: Call) -> Result<Response, Problem> {
 async fn authenticate_hook(call: &Call, token: &str) -> Result<IncomingTarget, Problem> {
     let mut intent = call.read_intent(&call.params()?)?.into_root();
     intent.options.min_position = None;
-    // No room has the id 0, so a malformed token is refused like any other invalid token.
+    // The token has the form `<room id>-<secret>`. A malformed one gets room id 0, which no room has, so it is refused
+    // like any other invalid token.
     let (room, secret) = token.split_once('-').unwrap_or_default();
     let (room, token) = (RoomId(number(room).unwrap_or(0)), token::hash(secret));
     let found = call.read(intent, FindIncoming { room, token }).await;

@@ -123,7 +123,8 @@ async fn get(call: Call) -> Result<Response, Problem> {
         healthy: params.flag(HEALTHY.name)?.then_some(true),
     };
     if let Some(seen) = seen {
-        // This node may lag behind the node that returned the position.
+        // Wait until this node has applied the client's position, because it may lag behind the node that returned that
+        // position.
         intent.wait_for(seen);
     }
     let until = Instant::now() + Duration::from_millis(wait_ms);
@@ -137,8 +138,8 @@ async fn get(call: Call) -> Result<Response, Problem> {
             drop(read);
             let woken = watch.wait(until).await;
             intent.options.deadline = call.deadline()?;
-            // Read again whatever ended the waiting. If the caller's session has ended, this read fails with the right
-            // error.
+            // Read the service again, regardless of why the waiting ended. If the caller's session has ended, this read
+            // fails with the right error.
             read = call.read(intent.clone(), asked.clone()).await?;
             match woken {
                 WakeReason::Hint => {}

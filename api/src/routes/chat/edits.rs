@@ -15,7 +15,8 @@ use crate::http::{checks, sending};
 use crate::render::time::format_ms;
 use crate::routes::{Table, page_params, with_next_link};
 
-/// The cursor type of the revision list. A cursor holds the rev of the last item, where other lists use a name.
+/// Identifies the cursors of the list of a message's earlier versions. Such a cursor holds the `rev` of the last item,
+/// whereas cursors of other lists hold a name.
 const LIST: List = List('v');
 
 pub(super) fn routes(table: Table) -> Table {

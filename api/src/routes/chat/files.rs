@@ -118,7 +118,8 @@ async fn upload(call: Call) -> Result<Response, Problem> {
     });
     let received = upload::receive(&call.app, &context, bytes, key, pieces.boxed()).await?;
 
-    // Create the intent after the upload, because the request's time-out starts at the last byte of the body.
+    // Compute the write's deadline (part of `intent`) only after the upload, because the request's time-out starts at
+    // the last byte of the body.
     let mut intent = call.write_intent_of(&params)?;
     intent.set_fingerprint_body(Bytes::copy_from_slice(&received.content.digest.0));
     let (context, terms) = intent.into_context(&call)?;
@@ -191,7 +192,8 @@ async fn create_link(call: Call) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
 }
 
-/// Returns the intent for a linearizable read inside a `POST` request, which takes no conditions.
+/// Returns the caller and options for a linearizable read that serves a `POST` request. Conditional headers are
+/// refused.
 fn linearizable_intent(call: &Call) -> Result<ReadIntent, Problem> {
     let mut intent = call.ephemeral_intent()?;
     intent.options.level = Level::Linearizable;

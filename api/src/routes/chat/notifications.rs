@@ -81,7 +81,8 @@ pub(super) fn routes(table: Table) -> Table {
 async fn key(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let deadline = call.deadline()?;
-    // This read only authenticates the caller. The node reads the stored key itself, because callers may not.
+    // This read only authenticates the caller. The node then reads the stored signing key as root, because callers are
+    // not allowed to read it.
     let read = call.read(intent, GetPosition).await?;
     let public_key = match tokio::time::timeout_at(deadline.into(), web_push::vapid(&call.app.push)).await {
         Ok(Ok(vapid)) => vapid.public_key.clone(),

@@ -46,7 +46,8 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
     // `Last-Event-ID` overrides `after`, because a reconnecting browser sends it together with the original URL.
     let cursor = match (resumed, after) {
         (Some(position), _) => {
-            // This node may lag behind the node that returned the position.
+            // Wait until this node has applied the client's position, because it may lag behind the node that returned
+            // that position.
             intent.wait_for(position);
             RoomCursor::After(position)
         }
@@ -74,8 +75,8 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         room,
         caller,
         origin: call.app.audit.origin(&call, false),
-        // A service opens streams for many users, so no per-caller limit applies to it. Otherwise its slow streams
-        // would delay its other streams.
+        // No per-caller limit applies to a service account, because it opens streams for many users. With such a limit,
+        // its slow streams would delay its other streams.
         rate_key: credentials::ordinary_caller(&call.app, &call.parts.headers).await,
         room_id,
         cursor,
@@ -93,7 +94,8 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 struct FirstPage {
     room_id: RoomId,
-    /// The first page of changes. `None` if it is large, in which case the stream reads it later with a permit.
+    /// The first page of the room's changes. `None` if the page is large. The stream then reads it later, once it has a
+    /// permit for large reads.
     page: Option<RoomChanges>,
     position: Position,
 }
@@ -144,8 +146,8 @@ async fn read_locally(call: &Call, mut intent: ReadIntent, name: &str, cursor: R
 
 async fn changes(call: &Call, mut intent: ReadIntent, room: &str, after: RoomCursor) -> Result<FirstPage, Problem> {
     if after != RoomCursor::Now {
-        // Wait for a fresh state first, and then call `pace`. All waiting streams wake up at the same moment, and would
-        // otherwise read their events all at once.
+        // Wait for a fresh state first, and only then call `pace`, which spreads reads out over time. All streams that
+        // wait for a fresh state wake up at the same moment, and would otherwise read their events all at once.
         call.read(intent.clone(), GetPosition).await?;
         intent.options.level = Level::Present;
         call.app.long_work.pace().await;

@@ -1,4 +1,5 @@
-//! Routes for the overview of the caller's rooms, and for the user feed, which carries the events of all those rooms.
+//! Routes for the overview, which lists the caller's rooms, and for the user feed, which carries the events of all
+//! those rooms.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -86,9 +87,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// The cursor at which the next page of an overview begins.
+/// The cursor at which the next page of the overview of a user's rooms begins.
 struct OverviewCursor {
-    /// The position of the first page, which all later pages repeat.
+    /// The feed position that the first page returned. All later pages return the same position.
     position: Position,
     last: (Revision, RoomId),
 }
@@ -183,7 +184,8 @@ struct Subscriber {
 async fn subscriber(call: &Call, params: &Params, given: Option<Position>) -> Result<Subscriber, Problem> {
     let mut intent = call.read_intent(params)?;
     if let Some(position) = given {
-        // This node may lag behind the node that returned the position.
+        // Wait until this node has applied the client's position, because it may lag behind the node that returned that
+        // position.
         intent.wait_for(position);
         intent.options.level = Level::Local;
     }

@@ -100,7 +100,7 @@ pub(super) async fn leader(call: Call) -> Result<Response, Problem> {
             Kind::NotReady,
             format!("this node is not the leader: the leader is node {leader}"),
         )),
-        // This includes a leader that has lost its majority, because it cannot commit writes either.
+        // A leader that has lost its majority also takes this branch, because it cannot commit writes.
         None => Err(Problem::new(Kind::NoLeader, "no leader is known")),
     }
 }

@@ -52,9 +52,10 @@ pub fn certificate_info(certificate: &CertificateDer<'_>) -> Result<CertificateI
     })
 }
 
-/// Returns the facts of the chain's first certificate, but with the earliest expiry in the whole chain.
+/// Returns the details of the chain's first certificate, but with the earliest expiry time in the whole chain.
 ///
 /// # Errors
+///
 /// Fails like [`certificate_info`], or if the chain is empty.
 pub fn chain_info(chain: &[CertificateDer<'_>]) -> Result<CertificateInfo, String> {
     let all = chain.iter().map(certificate_info).collect::<Result<Vec<_>, _>>()?;

@@ -1,17 +1,18 @@
 //! Produces the events of one room stream.
 //!
-//! The feed reads the changes after its last position, writes them to a small buffer in front of the socket, and waits
-//! to be notified of more. Each such round is called a step. That buffer is the only queue per reader, so a slow reader
-//! costs the node nothing extra and is disconnected after a time-out.
+//! The feed reads the room's changes after its last position, writes them to a small buffer in front of the socket, and
+//! waits to be notified of more. Each such round is called a step. That buffer is the only queue per reader, so a slow
+//! reader costs the node nothing extra and is disconnected after a time-out.
 //!
-//! A reader usually gets its events from the room's tail, a cache that one reader fills from the state for all readers.
-//! A reader that is behind the tail queries the state itself. In both cases, each step checks in the state that the
-//! reader may still read the room.
+//! A reader usually gets its events from the room's "tail", a cache of its newest changes. One reader fills this cache
+//! from the replicated state for all readers. A reader that needs older changes queries the state itself. In both
+//! cases, each step checks in the state that the reader may still read the room.
 //!
-//! A step that reads little data runs immediately. A large step waits for a permit, runs off the worker threads, and
-//! counts against the memory budget for responses until the connection has written it.
+//! A step that reads little data runs immediately. A large step waits for a concurrency permit and runs off the async
+//! worker threads. Its events count against the memory budget for responses until the connection has written them.
 //!
-//! `ring` holds the tail of one room, `tails` shares the tails among readers, and `outlet` leads to the socket.
+//! `ring` holds the cache of one room, `tails` shares the caches among readers, and `outlet` is the buffer in front of
+//! the socket.
 
 pub(crate) mod outlet;
 mod ring;
@@ -63,14 +64,14 @@ pub(crate) struct Feed {
     pub(crate) app: Arc<App>,
     pub(crate) room: String,
     pub(crate) caller: Caller,
-    /// The origin of the request, for the audit.
+    /// Where the request came from, such as the client's address. It is recorded in the audit log.
     pub(crate) origin: Origin,
     /// The key that identifies the caller for per-caller limits. `None` for root.
     pub(crate) rate_key: Option<RateKey>,
     pub(crate) room_id: RoomId,
     /// Where in the room's history the stream starts.
     pub(crate) cursor: RoomCursor,
-    /// The position of the state when the stream was opened.
+    /// The node's position in the replicated history at the time when the stream was opened.
     pub(crate) opened: Position,
     /// Counts against [`crate::Limits::streams_max`] for as long as the feed runs.
     pub(crate) permit: Permit,
@@ -83,14 +84,15 @@ pub(crate) enum End {
     /// The reader has disconnected.
     Gone,
     Slow,
-    /// The room was deleted. Holds the position of a state without the room.
+    /// The room was deleted. Holds a position in the replicated history at which the room no longer exists.
     Deleted(Position),
-    /// The reader's position has expired. Holds the state's current position.
+    /// The reader's position is too old to resume from. Holds the node's current position.
     Expired(Position),
 }
 
 impl Feed {
-    /// Starts the stream and returns its body. `first` is the first page, if it was small enough to be read in advance.
+    /// Starts the stream and returns its response body. `first` is the first batch of changes, if that batch was small
+    /// enough to be read in advance.
     pub(crate) fn start(self, first: Option<RoomChanges>) -> Body {
         let (outlet, body, last) = outlet::channel(
             self.app.limits.slow_consumer_after,
@@ -125,7 +127,7 @@ impl Feed {
             };
             let Err(end) = run.follow(first).await;
             if let Some(frame) = run.final_frame(end) {
-                // The reader may have disconnected.
+                // Ignore a failed send, which means that the reader has disconnected.
                 let _ = last.send(frame);
             }
         });
@@ -167,16 +169,16 @@ struct Run {
     caller: Caller,
     rate_key: Option<RateKey>,
     origin: Origin,
-    /// Whether the audit has recorded that this reader has access only as an admin.
+    /// Whether the audit log already records that this reader reads the room only through admin rights.
     is_audited: bool,
     /// The position up to which all events have been written to the output buffer.
     position: Position,
-    /// If set, the reader asked for the messages after this seq, and sending them has not begun. `position` is then
-    /// where the stream was opened.
+    /// If set, the reader asked to start with the messages after this seq, and none of them has been sent yet. While
+    /// this is set, `position` is the position at which the stream was opened.
     after_seq: Option<Seq>,
     /// Whether the last query made for this reader alone was truncated, so that more changes are waiting.
     is_behind: bool,
-    /// When the last bookmark was written.
+    /// The time of the last `bookmark` event, which tells the reader up to which position everything was delivered.
     bookmarked: Option<Instant>,
     /// The item limit for the next query that is made for this reader alone.
     items: u32,
@@ -205,13 +207,13 @@ enum QueryResult {
 impl Run {
     async fn follow(&mut self, first: Option<RoomChanges>) -> Result<Infallible, End> {
         let mut hints = self.follower.hints();
-        // A bookmark promises that everything before it was delivered. So a stream that starts after a seq gets its
-        // first bookmark only after the older messages have been sent.
+        // A `bookmark` event promises that everything before its position was delivered. So if the reader asked for the
+        // messages after a given seq, the first bookmark must wait until those older messages have been sent.
         if self.after_seq.is_none() {
             self.bookmark(self.position);
         }
-        // The first page may have been read before this node subscribed to the room's changes, so the loop always
-        // checks for more.
+        // `first` may have been read before this node subscribed to the room's changes, so it may lack some. The loop
+        // below therefore always checks for more.
         if let Some(first) = first {
             self.deliver_small(first).await?;
         }
@@ -256,7 +258,7 @@ impl Run {
             _ if self.is_behind => self.step_alone().await,
             Lookup::OutOfRange => self.step_alone().await,
             Lookup::Stale => self.step_for_all(false).await,
-            // A bookmark must reflect the current state, so query it first.
+            // A `bookmark` event is due. It must carry the node's current position, so query the state first.
             _ if is_due => self.step_for_all(true).await,
             Lookup::UpToDate => self.deliver(Vec::new(), self.position, false, None).await,
         }
@@ -274,8 +276,8 @@ impl Run {
         }
     }
 
-    /// Like `step_alone`, but for a large backlog, which needs a permit. The future is boxed, so that a stream that is
-    /// up to date needs no memory for it.
+    /// Like `step_alone`, but for a large backlog of changes, which may be read only with a concurrency permit. The
+    /// future is boxed, so that a stream that is up to date needs no memory for it.
     fn catch_up(&mut self) -> BoxFuture<'_, Result<Progress, End>> {
         Box::pin(async move {
             self.flush().await?;
@@ -349,7 +351,8 @@ impl Run {
         let page = match self.query(cursor, limit, LARGE_BYTES).await? {
             QueryResult::Changes(changes) => Some(self.encode(changes)),
             QueryResult::TooLarge => {
-                // Do not wait for space in this caller's budget, because the other readers are waiting for this query.
+                // Do not wait for space in this caller's part of the memory budget, because the room's other readers
+                // are waiting for this query too.
                 let app = Arc::clone(&self.app);
                 let _turn = app.long_work.acquire_for_tail().await;
                 Box::pin(run_blocking(self.read_large(cursor, limit))).await?
@@ -378,7 +381,7 @@ impl Run {
         page
     }
 
-    /// Unpacks a page that was read for this reader only, and updates the reader's progress.
+    /// Unpacks a batch of changes that was read for this reader only, and updates the reader's progress.
     fn take_page(&mut self, page: Page) -> (Vec<Piece>, Position, bool) {
         let Page {
             encoded: written,
@@ -422,8 +425,8 @@ impl Run {
             }
             Err(_) => return Err(End::Silent),
         };
-        // Audit the stream if its reader has access only as an admin. Check on every query, because an admin may have
-        // left the room since the stream began.
+        // Record the stream in the audit log if its reader has access only through admin rights. Check on every query,
+        // because an admin who was a member may have left the room since the stream began.
         self.is_audited = answered.as_admin
             && (self.is_audited || self.app.audit.note_stream(&self.caller, &self.origin, &self.room));
         let state = position_of(&answered);
@@ -438,7 +441,7 @@ impl Run {
             }
             Err(rejection) if rejection.code == Code::PositionExpired => Err(End::Expired(state)),
             Err(rejection) if rejection.code == Code::NotFound => Err(End::Deleted(state)),
-            // The reader has left the room or was deleted.
+            // The reader has left the room, or the reader's account was deleted.
             Err(_) => Err(End::Silent),
         }
     }

@@ -1,4 +1,4 @@
-//! The buffer between a feed and its connection.
+//! The buffer between the task that produces a stream's events and the stream's connection.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -15,10 +15,11 @@ use tokio::sync::{mpsc, oneshot};
 use super::ring::Piece;
 use super::{CHUNK_BYTES, End};
 
-/// The capacity of the channel to the connection, in pieces. When it is full, the feed waits, and gives up after
-/// [`crate::Limits::slow_consumer_after`].
+/// The number of byte buffers that the channel to the connection can hold. When the channel is full, the sender waits,
+/// and gives up after [`crate::Limits::slow_consumer_after`].
 const PIECES: usize = 4;
-/// Pieces below this size are merged when there are several, because a socket write costs more than the copy.
+/// When several pieces of encoded events are sent together, those below this size are copied into one buffer. A
+/// separate socket write would cost more than the copy.
 const COPIED_BYTES_MAX: usize = CHUNK_BYTES / 4;
 
 /// The sending side of a stream, which buffers frames and passes them to the connection.
@@ -69,7 +70,7 @@ pub(crate) fn channel(patience: Duration, delivered: IntCounter) -> (Outlet, Bod
     (outlet, body, last)
 }
 
-/// The connection's end of a feed.
+/// The connection's end of the channel: a receiver for the encoded events, and a receiver for the final frame.
 type Inlet = (mpsc::Receiver<Bytes>, Option<oneshot::Receiver<Bytes>>);
 
 /// Yields the queued pieces, then the final frame, and then ends.
@@ -82,12 +83,13 @@ async fn next_piece((mut received, mut last): Inlet) -> Option<(Result<Bytes, In
 }
 
 impl Outlet {
-    /// Makes all data sent from now on keep this memory reservation until it is written.
+    /// Attaches this memory reservation to all data that is sent from now on. The reservation is held until the
+    /// connection has written that data.
     pub(crate) fn count_against(&mut self, share: Option<Share>) {
         self.share = share.map(Arc::new);
     }
 
-    /// Sends a frame that the reader can do without. The frame is dropped if the channel is full.
+    /// Sends an optional frame without waiting. The frame is dropped if the channel is full.
     pub(super) fn offer(&self, frame: BytesMut) {
         let _ = self.pieces.try_send(frame.freeze());
     }
@@ -109,7 +111,7 @@ impl Outlet {
         self.buffer.len() >= CHUNK_BYTES
     }
 
-    /// Sends the pieces. Small ones may stay buffered until [`Outlet::flush`].
+    /// Sends these pieces of encoded events. Small pieces may stay buffered until [`Outlet::flush`].
     pub(super) async fn put(&mut self, pieces: Vec<Piece>) -> Result<(), End> {
         let is_alone = pieces.len() == 1;
         for piece in pieces {

@@ -13,7 +13,8 @@ use crate::streams::sse;
 /// This is enough for all readers that are woken by the same change; a reader further behind queries the state itself.
 pub(super) const ROOM_BYTES_MAX: usize = QUERY_BYTES;
 
-/// Frames in one allocation of about [`CHUNK_BYTES`]. A reader that holds any part keeps the whole allocation alive.
+/// Encoded events (frames) that share one allocation of about [`CHUNK_BYTES`]. A reader that holds any part of a chunk
+/// keeps the whole allocation alive.
 #[derive(Debug)]
 pub(super) struct Chunk {
     frames: Bytes,
@@ -21,7 +22,7 @@ pub(super) struct Chunk {
     ends: Vec<(Position, usize)>,
     /// The memory that the chunk uses.
     bytes: usize,
-    /// Whether its last frame is the room's final event.
+    /// Whether the chunk ends with the event for the room's deletion, which ends the stream.
     is_last: bool,
 }
 
@@ -30,9 +31,9 @@ pub(super) struct Chunk {
 pub(super) struct Piece {
     pub(super) frames: Bytes,
     pub(super) events: usize,
-    /// The position after its last frame.
+    /// The reader's position once it has received the last frame of this piece.
     pub(super) position: Position,
-    /// Whether it ends with the room's final event.
+    /// Whether the piece ends with the event for the room's deletion, which ends the stream.
     pub(super) is_last: bool,
 }
 
@@ -74,21 +75,21 @@ impl Chunk {
 pub(super) struct EncodedChanges {
     pub(super) chunks: Vec<Chunk>,
     pub(super) events: usize,
-    /// The number of items for the next query, estimated from the size of these.
+    /// The item limit for the next query, estimated from the encoded size of these changes.
     pub(super) items_next: Option<u32>,
     /// Whether a message was edited or redacted, which may make previously encoded frames stale.
     rewrites: bool,
 }
 
-/// An encoded page of changes.
+/// The encoded changes that one query returned, and the position at which the next query continues.
 pub(super) struct Page {
     pub(super) encoded: EncodedChanges,
-    /// The position up to which the page is complete.
+    /// The position up to which all of the room's changes are included.
     pub(super) next: Position,
     pub(super) more: bool,
 }
 
-/// Encodes a page. It is truncated after the change that brings it to [`QUERY_BYTES`].
+/// Encodes the changes that one query returned. Stops after the change that brings the encoded size to [`QUERY_BYTES`].
 pub(super) fn page(room: &str, changes: RoomChanges) -> Page {
     let RoomChanges { items, next, more, .. } = changes;
     let count = items.len();
@@ -147,7 +148,8 @@ fn chunk(frames: BytesMut, mut ends: Vec<(Position, usize)>, is_last: bool) -> C
     }
 }
 
-/// Returns the sort key of a position within its epoch.
+/// Returns a key for ordering positions. Only positions of the same epoch can be compared; restoring a backup begins a
+/// new epoch.
 fn sort_key(position: Position) -> (Revision, u32) {
     (position.revision, position.index)
 }
@@ -174,7 +176,7 @@ pub(super) enum Lookup {
 pub(super) struct Ring {
     /// The range of positions that `chunks` covers completely. `None` before the first query.
     span: Option<(Position, Position)>,
-    /// The encoded changes, with the content that they had when the newest chunk was read.
+    /// The encoded changes. Each message in them has the content that it had when the newest chunk was read.
     chunks: VecDeque<Chunk>,
     bytes: usize,
     /// Whether the last query was truncated, so that more changes are waiting.
@@ -225,7 +227,7 @@ impl Ring {
         }
     }
 
-    /// Returns the pieces after `position`, which must be within the span.
+    /// Returns the cached events after `position`, which must be within `self.span`.
     fn after(&self, position: Position) -> Vec<Piece> {
         let seen = self
             .chunks
@@ -281,14 +283,15 @@ impl Ring {
         mine
     }
 
-    /// Empties the ring and restarts it at `position`.
+    /// Empties the cache, so that it next fills with the changes after `position`.
     fn clear(&mut self, position: Position) {
         self.chunks.clear();
         self.bytes = 0;
         self.span = Some((position, position));
     }
 
-    /// Frees the cached chunks. Readers that are not at the ring's end must then query the state.
+    /// Frees the cached chunks. Readers that have not yet received all cached changes must then query the state
+    /// themselves.
     pub(super) fn evict(&mut self) {
         if let Some((_, to)) = self.span {
             self.clear(to);

@@ -15,7 +15,7 @@ use super::ring::{EncodedChanges, Lookup, Piece, Ring};
 /// messages.
 const BYTES_MAX: usize = 32 << 20;
 
-/// The tails of all rooms that have readers.
+/// The caches of recent changes ("tails") of all rooms that have readers on this node.
 pub(crate) struct Tails {
     /// This mutex is held for a look-up, or while changes are added or evicted, and never across an await. It must be
     /// locked before any `Tail::ring`.
@@ -27,7 +27,7 @@ pub(crate) struct Tails {
 #[derive(Default)]
 struct Rooms {
     followed: HashMap<RoomId, Followed>,
-    /// The rooms with a non-empty tail, ordered by their last update.
+    /// The rooms whose cache is not empty, ordered by the cache's last update.
     by_age: BTreeMap<u64, RoomId>,
     ages: u64,
     bytes: usize,
@@ -51,7 +51,7 @@ pub(crate) struct Tail {
     hints: watch::Receiver<u64>,
 }
 
-/// A reader's handle to a tail. The tail is dropped with its last reader.
+/// A reader's handle to a room's cache of recent changes. The cache is dropped when its last reader leaves.
 pub(crate) struct TailHandle {
     tails: Arc<Tails>,
     tail: Arc<Tail>,
@@ -74,7 +74,8 @@ impl Tails {
         self.rooms.lock().expect("nothing panics while it holds the lock")
     }
 
-    /// Adds a reader to the room. `hints` is called only for the room's first reader.
+    /// Registers a reader of the room. `hints` subscribes to the room's change notifications, and is called only for
+    /// the room's first reader.
     pub(crate) fn follow(self: &Arc<Self>, room: RoomId, hints: impl FnOnce() -> watch::Receiver<u64>) -> TailHandle {
         let mut rooms = self.rooms();
         let followed = rooms.followed.entry(room).or_insert_with(|| Followed {
@@ -131,7 +132,8 @@ fn gauge(bytes: usize) -> i64 {
 }
 
 impl Rooms {
-    /// Marks the room as the most recently updated, or removes it from the order if its tail is empty.
+    /// Moves the room to the most recently updated end of the eviction order. If the room's cache is empty, removes the
+    /// room from that order instead.
     fn touch(&mut self, room: RoomId, is_kept: bool) {
         let Some(followed) = self.followed.get_mut(&room) else {
             return;
@@ -144,7 +146,7 @@ impl Rooms {
         }
     }
 
-    /// Evicts the least recently updated tail. Returns `false` if all tails are empty.
+    /// Empties the room cache that was updated least recently. Returns `false` if all caches are already empty.
     fn evict_oldest(&mut self) -> bool {
         let Some((_, room)) = self.by_age.pop_first() else {
             return false;
@@ -180,7 +182,8 @@ impl TailHandle {
     }
 
     pub(super) fn lookup(&self, position: Position) -> Lookup {
-        // Read the revision first, because the ring can only become newer in the meantime.
+        // Read the notified revision before the cache. The cache can only become newer in between, so it is never
+        // compared with a notification that arrived after it was read.
         let told = self.notified_revision();
         self.tail.ring().lookup(position, told)
     }
@@ -218,7 +221,7 @@ mod tests {
     use super::super::ring::testing::{at, room_changes};
     use super::*;
 
-    /// Returns a reader of the room that has put `changes` changes into its tail.
+    /// Returns a new reader of the room, after adding `changes` changes to the room's cache.
     fn fill(tails: &Arc<Tails>, room: u64, changes: u64) -> TailHandle {
         let follower = tails.follow(RoomId(room), || watch::channel(changes).1);
         let written = super::super::ring::encode("hall", room_changes(1..=changes));
@@ -257,7 +260,7 @@ mod tests {
             "a reader at the end is unaffected"
         );
         assert_eq!(usize::try_from(gauge.get()).unwrap(), 2 * one_room);
-        // A tail lives as long as any of its readers.
+        // A room's cache lives as long as any of its readers.
         let again = tails.follow(RoomId(3), || unreachable!("the tail is already subscribed"));
         drop(third);
         assert!(is_cached(&again));

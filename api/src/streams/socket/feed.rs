@@ -113,7 +113,8 @@ impl SocketSession {
     ) -> Result<(Position, Subscription, Batch), Problem> {
         let options = ReadOptions {
             deadline: deadline_within(self.app.limits.request_timeout),
-            // A feed that resumes from a position needs no leader.
+            // A feed that resumes from a given position can start with a local read, so it works even without a Raft
+            // leader.
             level: match position {
                 Some(_) => Level::Local,
                 None => Level::Linearizable,

@@ -251,7 +251,8 @@ impl Fields<'_> {
         checks::name("room", &room)?;
         let idempotency = self.idempotency_key.zip(canonical).map(|(key, body)| {
             fields::idempotency_key(&key).map_err(Problem::refused)?;
-            // Use the fingerprint of the equivalent HTTP request, so that a client can retry over either transport.
+            // The fingerprint detects whether an idempotency key is reused for a different request. Use the fingerprint
+            // of the equivalent HTTP request, so that a client can retry over either transport.
             let request = fingerprint::Request {
                 method: &Method::POST,
                 path: &format!("/v1/rooms/{}/messages{below}", percent::encode(&room)),
@@ -271,8 +272,8 @@ impl Fields<'_> {
     }
 }
 
-/// Serializes a body for the fingerprint, as compact JSON with the fields in declaration order. Field order and white
-/// space in the frame therefore do not affect the fingerprint.
+/// Serializes a body as compact JSON with the fields in declaration order, for the hash that identifies a repeated
+/// request (its fingerprint). Field order and white space in the frame therefore do not affect the fingerprint.
 fn canonical(body: &impl Serialize) -> Bytes {
     serde_json::to_vec(body)
         .expect("a request body can always be serialized")
@@ -412,8 +413,8 @@ mod tests {
         );
     }
 
-    /// Released builds compute the fingerprint from the client crate's types. The result must be the same, because a
-    /// retry may reach a node of either build.
+    /// Released versions compute a request's idempotency fingerprint from the client crate's types. This version must
+    /// get the same result, because a retry may reach a node of either version.
     #[test]
     fn the_fingerprint_matches_the_client_types() {
         let body = r#"{"messages":[{"text":"a"},{"files":["f"],"mentions":["ada"],"thread":2,"sent_at":"t","sender":"s",

@@ -76,7 +76,8 @@ impl SocketSession {
         let bytes_max = IN_FLIGHT_BODIES_MAX * limits.body_bytes_max;
         let mut bytes = 0;
         let mut at_work = FuturesUnordered::new();
-        // `begins` is a feed that is starting. `news` is the current feed, which runs until the new one replaces it.
+        // `begins` is the future that starts a newly requested feed. `news` waits for the next events of the current
+        // feed, which keeps running until the new feed replaces it.
         let mut begins: OptionFuture<NextStep> = None.into();
         let mut is_beginning = false;
         let mut news: OptionFuture<NextStep> = None.into();

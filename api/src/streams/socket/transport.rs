@@ -328,7 +328,7 @@ impl Transport {
             let mut rest = socket.take(DISCARD_BYTES_MAX);
             tokio::io::copy(&mut rest, &mut tokio::io::sink()).await.map_err(drop)
         };
-        // Drop the connection if the client has not finished closing by then.
+        // Drop the connection if the client has not finished closing within `CLOSE_TIMEOUT`.
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, closing).await;
     }
 }

@@ -29,7 +29,8 @@ pub(crate) fn bookmark(position: Position) -> EncodedEvent {
     }
 }
 
-/// Returns the event that says that the reader's position has expired. The reader must start again from the overview.
+/// Returns the event that says that the reader's position is too old to resume from. The client must then reload the
+/// overview of the user's rooms, and follow the feed from there.
 pub(crate) fn expired(position: Position) -> EncodedEvent {
     let data = sse::json(&serde_json::json!({ "rev": position.revision.0, "oldest": position.to_string() })).into();
     EncodedEvent {

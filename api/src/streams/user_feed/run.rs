@@ -33,11 +33,12 @@ pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Permit) -> Resul
             subscription,
             bookmarked: Instant::now(),
         };
-        // Begin with a bookmark, so that the reader has a position even if no event follows.
+        // Begin with a `bookmark` event, so that the reader has a position to resume from even if no other event
+        // follows.
         run.bookmark(begun);
         let Err(end) = run.follow(missed).await;
         if let Some(frame) = run.final_frame(end) {
-            // The reader may have disconnected.
+            // Ignore a failed send, which means that the reader has disconnected.
             let _ = last.send(frame);
         }
     });

@@ -32,8 +32,8 @@ pub(crate) struct Subscription {
     is_behind: bool,
     /// The queue of live events. `None` if the reader must catch up first.
     receiver: Option<EventReceiver>,
-    /// The task that is reading a large batch of missed events, if any. It runs separately, so that its permit is
-    /// released even if the reader is busy elsewhere.
+    /// The task that is reading a large batch of missed events, if any. It is a separate task, so that it finishes and
+    /// releases its concurrency permit even while the reader is not polling this subscription.
     large_step: Option<AbortOnDropHandle<Result<Missed, FeedError>>>,
     /// Whether the reader waits for live events after catching up.
     listens: bool,
@@ -60,7 +60,7 @@ pub(crate) struct Start {
     pub(crate) caller: Caller,
     pub(crate) user: UserId,
     pub(crate) position: Position,
-    /// A revision that the first batch of events must include.
+    /// The node must have applied at least this revision before it reads the first batch of events.
     pub(crate) at_least: Revision,
     /// Whether the reader waits for live events after catching up.
     pub(crate) listens: bool,
@@ -99,13 +99,13 @@ impl Missed {
 /// The result of `next_by`.
 pub(crate) struct NextBatch {
     pub(crate) batch: Batch,
-    /// Whether a bookmark is due.
+    /// Whether it is time to send a `bookmark` event, which tells the client its current position.
     pub(crate) is_bookmark_due: bool,
 }
 
 impl Subscription {
-    /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is too large to
-    /// read without a permit; the subscription then reads it later.
+    /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is so large that
+    /// reading it needs a concurrency permit; the subscription then reads it later.
     pub(crate) async fn begin(app: Arc<App>, start: Start) -> Result<(Self, Option<Batch>), FeedError> {
         let Start {
             caller,
@@ -187,7 +187,8 @@ impl Subscription {
         };
         match ear.recv().await {
             Some(first) => Ok(self.recv_batch(Some(first))),
-            // The reader has fallen behind, or the index was dropped.
+            // The queue of live events was closed, because the reader fell behind or the hub dropped its index of users
+            // and rooms. The reader must catch up again.
             None => {
                 self.receiver = None;
                 Ok(Batch::default())
@@ -251,10 +252,12 @@ impl Subscription {
                 user,
                 at_least,
             };
-            // Wait for the index first, so that no permit is held while it is rebuilt.
+            // Wait until the hub's index contains this user before taking a concurrency permit, so that no permit is
+            // held while the index is rebuilt.
             hub::wait_for_index(&app.hub, &reader).await?;
             let _turn = app.long_work.acquire_for_backlog(&rate_key, &app.responses).await;
-            // No limit is needed here, because the state machine ends a page at 256 KiB.
+            // No byte limit is needed here, because the state machine returns at most about 256 KiB of events per
+            // query.
             let read = async {
                 let caught = hub::catch_up(&app.hub, &reader, position, stays, usize::MAX).await;
                 caught.map(|caught| Missed::of(caught.expect("the query has no byte limit")))

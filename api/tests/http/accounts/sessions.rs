@@ -26,7 +26,8 @@ fn accounts(enforced: bool, session_ttl_ms: u64) -> ApiConfig {
             session_ttl_ms,
             ..Accounts::default()
         },
-        // A stream rechecks its session at each bookmark. With this interval, only the session's end triggers a check.
+        // A stream checks its session again at each `bookmark` event. This interval is so long that only the end of the
+        // session triggers a check during a test.
         limits: Limits {
             bookmark_interval: Duration::from_secs(3600),
             ..Limits::default()
@@ -362,7 +363,8 @@ async fn a_token_ends_with_its_session() {
         .problem(404, "not_found");
 }
 
-/// Routes that do not go through the log must authenticate the caller themselves.
+/// The state machine authenticates the caller of each command. Routes that send no command to the Raft log must
+/// authenticate the caller themselves.
 #[tokio::test]
 async fn where_accounts_are_enforced_only_a_token_opens_a_route() {
     let node = node(true).await;

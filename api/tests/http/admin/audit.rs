@@ -35,7 +35,7 @@ const START: Position = Position {
     index: Position::WHOLE,
 };
 
-/// Turns the audit on, as if a node exported it from this point on.
+/// Turns the audit log on, as if a node had started to export it now.
 fn enable_audit(node: &Node) {
     enable_audit_at(&node.replica);
 }
@@ -200,7 +200,8 @@ async fn the_audit_records_who_did_what_and_no_secret() {
     );
 }
 
-/// An audit note is written a moment after the request. Here the admin's session has ended by then.
+/// The audit record of a read is written a moment after the request. It must name the admin even if the admin's session
+/// has ended by then.
 #[tokio::test]
 async fn an_admin_who_reads_and_signs_out_is_named() {
     let node = Node::with(accounts());
@@ -223,7 +224,8 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
     );
 }
 
-/// Notes taken within a second of the previous note are batched, so the second one is still pending at shutdown.
+/// An audit entry that follows the previous one within a second waits to be written in a batch. So the second request's
+/// entry is still pending at shutdown.
 #[tokio::test]
 async fn shutdown_flushes_pending_audit_notes() {
     let node = TestServer::start(|_| ()).await;
@@ -290,7 +292,7 @@ async fn a_search_in_the_rooms_of_others_is_audited() {
     }
 }
 
-/// With the audit off, the node does no look-ups for it and puts no client addresses into the log.
+/// With the audit log off, the node makes no look-ups for auditing, and puts no client addresses into the Raft log.
 #[tokio::test]
 async fn without_an_audit_nothing_is_noted() {
     let node = Node::with_fixtures().await;
@@ -305,7 +307,8 @@ async fn without_an_audit_nothing_is_noted() {
     let writes = || node.replica.writes.lock().unwrap();
     assert_eq!(writes().last().unwrap().0.request_id, "r-1");
 
-    // A pending note of the first refusal would be written before this note, or together with it.
+    // Enable the audit log and cause a second refusal. If the node had queued an audit entry for the first refusal,
+    // that entry would be written no later than this one.
     enable_audit(&node);
     refused().await;
     wait_for_records(&node, AuditAction::DeleteRoom).await;

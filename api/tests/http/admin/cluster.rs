@@ -145,7 +145,7 @@ async fn states_are_compared() {
         json!({"id": 2, "hash": "f".repeat(32), "differs": true})
     );
 
-    // A node that could not be compared makes `agree` false, whatever its position in the list.
+    // If a node does not report its state hash, `agree` is false, wherever that node is in the list.
     for silent in [0, 2] {
         let mut nodes = vec![(1, Ok(7), false), (2, Ok(7), false)];
         nodes.insert(silent, (3, Err("it does not answer"), false));
@@ -451,11 +451,11 @@ async fn redirects_lead_to_the_leader() {
         done,
         "a redirected request does not reach the cluster"
     );
-    // The node does not redirect without the parameter, or if the leader's URL is unknown.
+    // The node does not redirect if the request lacks `?redirect=true`, or if the leader's URL is unknown.
     node.post(TRANSFER, json!({})).await.expect(200);
     node.replica.set_status(|status| status.leader = Some(9));
     node.post(&with(TRANSFER), json!({})).await.expect(200);
-    // Any node can serve these routes, so they refuse the parameter.
+    // Any node can serve these routes, so they refuse `?redirect=true`.
     for (method, path, body) in &ROUTES[3..] {
         node.send(method, &with(path), &[], *body)
             .await

@@ -110,7 +110,8 @@ async fn an_unread_page_above_the_callers_share_leaves_budget_for_others() {
     node.send_empty("GET", MESSAGES, &BOB).await.expect(200);
 }
 
-/// The page has 30 messages. It is refused both when the limit is exactly 30 and when it is the maximum, 500.
+/// The room has 30 long messages, which exceed the memory budget. Reading them is refused both with `limit=30` and with
+/// the maximum, `limit=500`.
 #[tokio::test]
 async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
     let roomy = node(|_| ()).await;
@@ -126,7 +127,7 @@ async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
         assert_eq!(page["messages"].as_array().unwrap().len(), 30);
         tight.send_empty("GET", &path, &BOB).await.problem(429, "overloaded");
     }
-    // The refused pages have released their shares of the budget.
+    // The refused requests have released their memory, so a smaller page of messages fits.
     tight
         .send_empty("GET", &format!("{MESSAGES}?limit=15"), &BOB)
         .await

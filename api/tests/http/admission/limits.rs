@@ -106,7 +106,7 @@ async fn the_rate_limit_is_checked_before_any_expensive_work() {
     node.call(request("POST", MESSAGES, &ann, endless))
         .await
         .problem(429, "rate_limited");
-    // Invalid user names share one bucket, instead of getting a new one each.
+    // All invalid user names share one rate-limit bucket, instead of getting a new one each.
     get_as(&node, "").await.expect(400);
     get_as(&node, "%zz").await.problem(429, "rate_limited");
 }
@@ -118,8 +118,8 @@ async fn without_a_rate_limit_there_are_no_rate_limit_headers() {
     assert_eq!((reply.header("ratelimit"), reply.header("ratelimit-policy")), ("", ""));
 }
 
-/// Fills one request class by holding the request `held` in the replica. Asserts that meanwhile the `refused` requests
-/// get 429 and the `served` requests reach the replica.
+/// Uses up the concurrency limit of one class of requests, such as writes, by pausing the request `held` in the
+/// replica. Asserts that meanwhile the `refused` requests get 429 and the `served` requests reach the replica.
 async fn fill_class(node: &Node, held: (&str, &str, &str), refused: &[(&str, &str)], served: &[(&str, &str)]) {
     let text = |method: &str| if method == "GET" { "" } else { r#"{"text":"a"}"# };
     let arrived = || {
@@ -220,7 +220,8 @@ async fn slow_bodies_block_only_other_slow_bodies() {
         let expects = [JSON[0], ("expect", "100-continue")];
         let refused = node.call(request("POST", MESSAGES, &expects, other)).await;
         refused.problem(429, "overloaded");
-        // The slow body does not hold the only write permit, and a body that is already complete needs no body permit.
+        // This write succeeds. The request whose body is still arriving does not hold the only permit for writes, and a
+        // complete body needs no permit for receiving bodies.
         node.post(MESSAGES, json!({"text": "b"})).await.expect(201);
         pieces.send(Ok(r#""a"}"#.into())).await.unwrap();
         drop(pieces);

@@ -1,4 +1,5 @@
-//! Tests that one user gets only a share of a node's permits, and of its memory for slow bodies. A service may use all.
+//! Tests that one user gets only a part of a node's concurrent requests, and of its memory for request bodies that
+//! arrive slowly. A service account may use all of both.
 
 use std::time::Duration;
 
@@ -101,7 +102,8 @@ async fn small_bodies_that_stall_count_for_their_caller() {
         let body = Body::from_stream(begun.chain(stream::pending()));
         request("POST", "/v1/sessions", &[("content-type", "application/json")], body)
     };
-    // Each body takes 120 KiB of the 512 KiB that one address gets without a token.
+    // Each stalled body takes 120 KiB. Unauthenticated requests from one IP address may take 512 KiB together, so four
+    // are admitted.
     assert_eq!(admitted(&node, &mut Vec::new(), stalled).await, 4);
     let long = json!({"text": "x".repeat(60_000)}).to_string();
     node.send("POST", MESSAGES, &[("authorization", &ann)], long)
@@ -119,7 +121,8 @@ async fn small_bodies_that_wait_for_a_lock_count_for_their_caller() {
         .expect(200);
     let wait = || request("PUT", "/v1/locks/l", &headers, body.clone());
     assert_eq!(admitted(&node, &mut Vec::new(), wait).await, 4);
-    // A service may use the rest of the whole budget. The part for large requests alone would admit only 8.
+    // A service account may use all that is left of the memory budget for bodies. If it were limited to the part for
+    // large requests, only 8 would be admitted.
     let headers = [("authorization", service.as_str()), headers[1]];
     let wait = || request("PUT", "/v1/locks/l", &headers, body.clone());
     assert_eq!(admitted(&node, &mut Vec::new(), wait).await, 9);
@@ -127,8 +130,8 @@ async fn small_bodies_that_wait_for_a_lock_count_for_their_caller() {
 
 #[tokio::test(start_paused = true)]
 async fn numbers_count_with_their_expanded_length() {
-    // A body of 15 kB counts as small. With `1e15` it expands to 57 kB, which count three times against the caller's
-    // 512 KiB.
+    // Both bodies have 15 kB, which counts as small. But the numbers `1e15` expand to 57 kB when written out. Three
+    // times that size counts against the caller's 512 KiB, so only three such requests are admitted.
     for (number, expected) in [("1000", 20), ("1e15", 3)] {
         let mut config = ApiConfig::default();
         config.limits.bodies_bytes_max = 2 << 20;

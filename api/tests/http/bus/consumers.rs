@@ -97,12 +97,13 @@ async fn only_one_waiting_member_proposes_to_take_a_delivery() {
     let (got, ()) = tokio::join!(with_timeout(members), async {
         until_waiting(&node, 5).await;
         node.replica.reads.lock().unwrap().clear();
-        // Hold the reads: if the members checked concurrently, they would all find the change.
+        // Pause the reads after they have seen the state. If the group's members checked for work concurrently, they
+        // would then all find the new message.
         node.replica.hold_reads(true);
         node.send_messages("hall", &["one"]).await;
         until(async || node.replica.reads_waiting.load(Ordering::Relaxed) > 0).await;
         node.replica.hold_reads(false);
-        // Wait until each of the five members has checked again, and one has read the content.
+        // Wait for six reads: each of the five members checks for work again, and one of them reads the message.
         until(async || node.replica.reads.lock().unwrap().len() >= 6).await;
         node.replica.shutting_down.cancel();
     });

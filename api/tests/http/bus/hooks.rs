@@ -211,7 +211,8 @@ async fn after_ten_failures_one_request_at_a_time_goes_out() {
     until(async || pluck(&deliveries(&node, "pending").await, "/reason") == ["the receiver answered 500"; 10]).await;
     node.replica.advance(1000);
     receiver.wait_for(11).await;
-    // Let another hook deliver, so that the nine other rooms would have had time to send their requests.
+    // Wait for a delivery of a second hook. By then, the first hook would have had time to send its requests for the
+    // nine other rooms, if it were going to.
     let other = Receiver::start(|_, _| 200).await;
     put(&node, "/v1/hooks/other", other.settings("/")).await;
     node.send_messages("hall", &["x"]).await;
@@ -252,7 +253,7 @@ async fn a_410_pauses_the_hook_until_it_is_put_again() {
 async fn a_hook_continues_after_failed_commands() {
     let (node, receiver) = start(|_, _| 200).await;
     node.send_messages("hall", &["one"]).await;
-    // The first fault hits the `TakeDeliveries` command, which the hook's task has not proposed yet.
+    // The hook's task has not yet proposed its `TakeDeliveries` command, so that command gets the first injected error.
     node.replica
         .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
     receiver.wait_for(1).await;

@@ -76,7 +76,7 @@ async fn a_lock_from_its_grant_to_its_release() {
                "holders": [{"owner": "ann", "token": token, "expires_in_ms": 3800,
                             "data": {"a": [null], "b": 1}}]})
     );
-    // The body changes with time, so there is no 304.
+    // The body includes the lock's remaining time, so even a matching `If-None-Match` gets 200 instead of 304.
     node.send_empty("GET", DEPLOY, &[("if-none-match", read.header("etag"))])
         .await
         .expect(200);
@@ -396,7 +396,8 @@ async fn the_latest_request_with_a_key_owns_the_wait() {
     };
     writes(before + 1).await;
     drop(first);
-    // The node abandons the first request, which has no effect.
+    // The node proposes `AbandonLock` for the first request. That has no effect, because the second request has taken
+    // over the place in the queue.
     writes(before + 2).await;
     {
         let writes = node.replica.writes.lock().unwrap();
@@ -427,7 +428,8 @@ async fn shutdown_ends_waits_with_a_503() {
         assert!(answer.contains(r#""code":"shutting_down""#), "{answer}");
         assert!(answer.contains(r#""outcome":"unknown""#), "{answer}");
     }
-    // A waiter with an idempotency key can retry, so it stays queued until the leader knows that the node is gone.
+    // A client with an idempotency key can retry on another node. So its request stays queued until the leader knows
+    // that this node is gone.
     until_waiting(&node.replica, 1).await;
     assert_eq!(node.replica.first_waiter("deploy").as_deref(), Some("carol"));
 }
@@ -452,7 +454,7 @@ async fn an_unknown_outcome_is_abandoned_but_a_key_gets_time_to_retry() {
         .await;
     };
     let unknown = || ReplicaError::CommitUnknown("the leader is gone".to_owned());
-    // A request that was certainly never proposed need not be abandoned.
+    // A lock request that certainly never reached the Raft log needs no `AbandonLock` command.
     node.replica.fail_next_write(ReplicaError::NoLeader);
     acquire(&node, "bob", 0, None).await.problem(503, "no_leader");
     node.replica.fail_next_write(unknown());
@@ -479,7 +481,8 @@ async fn an_unknown_outcome_is_abandoned_but_a_key_gets_time_to_retry() {
 async fn a_wait_times_out_even_without_a_tick() {
     let node = Node::new();
     token(&node, "ann").await;
-    // No tick ends the wait. The request times out after its own time-out plus `wait_ms`.
+    // The test never advances the replicated clock, so the state machine does not end the wait for the lock. The
+    // request times out after its own time-out plus `wait_ms`.
     let begun = std::time::Instant::now();
     let body = json!({"owner": "bob", "ttl_ms": 5000, "wait_ms": 300}).to_string();
     let answer = node.send("PUT", DEPLOY, &[("request-timeout-ms", "200")], body).await;

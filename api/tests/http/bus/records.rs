@@ -52,7 +52,7 @@ async fn a_record_with_a_ttl_counts_down_and_expires() {
         .expect(200);
     assert_eq!(written.json()["expires_in_ms"], 1000);
     node.replica.advance(400);
-    // The body changes with time, so there is no 304.
+    // The body includes the record's remaining lifetime, so even a matching `If-None-Match` gets 200 instead of 304.
     let read = node
         .send_empty("GET", TEA, &[("if-none-match", written.header("etag"))])
         .await;

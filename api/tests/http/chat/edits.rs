@@ -63,7 +63,7 @@ async fn an_edit_returns_the_message_and_keeps_the_earlier_text() {
         revisions,
         json!({"revisions": [{"rev": before.json()["rev"], "text": "hello", "at": "2026-01-01T00:00:00.123Z"}]})
     );
-    // A repeated send is compared with the original text, not with the edited one.
+    // A send that repeats a `client_id` is compared with the message's original text, not with the edited one.
     let again = json!({"text": "hello", "client_id": "c1"}).to_string();
     let again = node.send("POST", MESSAGES, &[ANN], again).await.expect(201);
     assert_eq!(

@@ -40,7 +40,8 @@ async fn an_existing_user_keeps_a_confusable_name() {
         attributes: None,
     });
     node.replica.apply_as_root([user]);
-    // A script that creates the user each day, to ensure that it exists, still gets 409 rather than 400.
+    // Creating an existing user with such a name still gets 409 rather than 400. Scripts that create a user to ensure
+    // that it exists rely on this.
     node.post("/v1/users", json!({ "user": INVISIBLE }))
         .await
         .problem(409, "already_exists");

@@ -65,8 +65,8 @@ impl Hook {
         there.map(|(_, body)| body["text"].clone()).collect()
     }
 
-    /// Asserts that the device has received exactly these texts. Notifications arrive in order, so no earlier one can
-    /// follow the last of them.
+    /// Asserts that the device has received exactly these texts. Notifications arrive in order, so once the last text
+    /// has arrived, no earlier notification is still to come.
     async fn expect(&self, name: &str, texts: &[&str]) {
         until(async || self.texts(name).len() >= texts.len()).await;
         assert_eq!(self.texts(name), texts, "{name}");
@@ -201,7 +201,8 @@ async fn only_one_of_two_apparent_leaders_sends() {
     let _deposed = Node::with_replica(node.replica.clone(), allowing_loopback());
     hook.add(&node, ANN, "ann").await;
     mention_both(&node, "one").await;
-    // Both nodes find the notification before either claims it, and the first claim has to be retried.
+    // Pause the reads, so that both nodes find the pending notification before either claims the right to send it. The
+    // first claim then fails and has to be retried.
     node.replica.hold_reads(true);
     until(async || node.replica.reads_waiting.load(Ordering::Relaxed) == 2).await;
     node.replica

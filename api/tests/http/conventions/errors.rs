@@ -184,7 +184,7 @@ async fn sizes() {
     node.send("POST", MESSAGES, &[], Body::from_stream(chunks))
         .await
         .problem(413, "too_large");
-    // The `Content-Length` alone is enough for a refusal.
+    // A `Content-Length` over the limit is refused, whatever the size of the actual body.
     node.send("POST", MESSAGES, &[("content-length", "4194305")], "{}")
         .await
         .problem(413, "too_large");

@@ -49,7 +49,7 @@ async fn positions_and_levels() {
         node.get("/v1/rooms/hall?level=local").await.header("x-quorate-level"),
         "local"
     );
-    // A refusal also has the position of the state that it was based on.
+    // An error response also reports the position of the state on which the refusal was based.
     let refused = node.get("/v1/rooms/attic").await.expect(404);
     assert_eq!(position(&refused), position(&read));
     assert_eq!(refused.header("x-quorate-level"), "linearizable");
@@ -158,7 +158,7 @@ async fn idempotency_keys() {
         .await
         .problem(422, "idempotency_mismatch");
 
-    // A refusal is remembered as well.
+    // A refusal is also stored under its idempotency key.
     let key = [("idempotency-key", "k2")];
     node.send("POST", "/v1/users", &key, r#"{"user":"ann"}"#)
         .await
@@ -167,7 +167,8 @@ async fn idempotency_keys() {
     assert_eq!(again.header("idempotency-replayed"), "true");
     again.problem(409, "already_exists");
 
-    // The password is part of the request's fingerprint, although neither it nor a fast hash of it enters the log.
+    // A request that reuses an idempotency key with another password counts as a different request. This works although
+    // neither the password nor a fast hash of it enters the Raft log.
     let key = [("idempotency-key", "k3")];
     let eve = |password: &str| json!({"user": "eve", "password": password}).to_string();
     node.send("POST", "/v1/users", &key, eve("secret")).await.expect(201);

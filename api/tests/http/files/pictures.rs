@@ -91,7 +91,8 @@ fn large_jpeg(frame_marker: u8, scan: &[u8]) -> Vec<u8> {
 fn lossless_webp(side: u32, group: u32) -> Vec<u8> {
     let only = |symbol| [(1, 1), (0, 1), (1, 1), (symbol, 8)];
     let mut fields = vec![(0x2f, 8), (side - 1, 14), (side - 1, 14), (0, 4)];
-    // No transform and no cache; a map of groups with the largest blocks, and no cache for it.
+    // These bits declare no transform and no colour cache. They then declare the map from blocks to prefix code groups,
+    // with the largest block size and no colour cache of its own.
     fields.extend([(0, 2), (1, 1), (7, 3), (0, 1)]);
     fields.extend([group & 0xff, group >> 8, 0, 0, 0].into_iter().flat_map(only));
     fields.extend((0..5 * (group + 1)).flat_map(|_| only(0)));

@@ -245,7 +245,7 @@ async fn beyond_the_bound_connections_are_turned_away() {
     let refused = node.exchange(b"").await;
     assert!(refused.starts_with("HTTP/1.1 503 "), "{refused}");
     drop(first);
-    // The slot is free once the node has noticed that the first connection is closed.
+    // The node accepts a new connection once it has noticed that the first one is closed.
     while !node.request("GET", "/livez", "").await.starts_with("HTTP/1.1 200 ") {
         tokio::task::yield_now().await;
     }

@@ -1,4 +1,5 @@
-//! Tests streams that catch up: they stay within their caller's memory share, and eventually deliver every event.
+//! Tests streams that have a backlog of events to deliver. They stay within their caller's part of the memory budget,
+//! and eventually deliver every event.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];
 const BOB: [(&str, &str); 1] = [("x-quorate-user", "bob")];
 const MESSAGES: u64 = 12;
 
-/// Returns a node with a backlog in `hall`, and the position before that backlog. One catch-up read fills the memory
-/// share of a caller's streams.
+/// Returns a node with a backlog of messages in the room `hall`, and the position before that backlog. One read of the
+/// backlog uses up all the memory that one caller's streams may hold.
 async fn with_backlog() -> (Node, String) {
     let node = Node::with_fixtures_and(limits(|limits| {
         limits.answers_bytes_max = 4 << 20;
@@ -47,7 +48,8 @@ async fn unread_streams_of_one_caller_wait_for_each_other_and_keep_nobody_else_w
             false => format!("{STREAM}?after=0&level=local"),
         };
         let mut unread = Vec::new();
-        // One catch-up read for each of these streams would exceed the whole budget.
+        // If each of these streams read its backlog at once, together they would exceed the node's whole memory budget
+        // for responses.
         for _ in 0..20 {
             unread.push(Stream::open_locally(&node, &path, &ANN).await);
         }

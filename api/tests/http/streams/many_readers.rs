@@ -70,8 +70,8 @@ async fn a_change_is_encoded_once_for_all_readers() {
     assert_eq!(metric(&node, "quorate_http_stream_tail_bytes").await, 0);
 }
 
-/// A stalled reader gets the events that have left the room's tail from the state. Once it has caught up, it shares
-/// events with the other readers again.
+/// A stalled reader needs events that are no longer in the room's cache (its "tail"), so it reads them from the state.
+/// Once it has caught up, it uses the cache again like the other readers.
 #[tokio::test]
 async fn a_stalled_reader_loses_nothing_and_the_tail_stays_small() {
     let node = Node::with_fixtures_and(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
@@ -106,7 +106,7 @@ async fn a_stalled_reader_loses_nothing_and_the_tail_stays_small() {
     assert_eq!(delivered(&node).await, 2 * 80);
 }
 
-/// This must hold no matter which of the readers queries the state on behalf of all.
+/// The removed member must get no events, whichever reader queries the state to fill the room's shared cache.
 #[tokio::test]
 async fn a_removed_member_gets_no_events_that_other_readers_get() {
     for ann_is_first in [true, false] {

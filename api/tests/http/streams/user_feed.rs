@@ -1,4 +1,4 @@
-//! Tests the overview and the user feed, which delivers all of a user's events over one connection.
+//! Tests the overview of a user's rooms, and the user feed, which delivers all of a user's events over one connection.
 
 use quorate_state_machine::{Command, NewMessage, SendMessages};
 use serde_json::{Value, json};
@@ -67,7 +67,8 @@ async fn an_overview_has_the_newest_first() {
     node.send_messages("tea", &["three"]).await;
     let first = overview(&node, ANN, "?limit=1").await;
     assert_eq!(rooms(&first), ["tea"]);
-    // A change between two pages is delivered by the feed, which resumes from the first page's position.
+    // A change that happens between reading two pages of the overview is not lost. The feed delivers it, because the
+    // feed resumes from the first page's position.
     node.send_messages("den", &["four"]).await;
     let cursor = first["next_cursor"].as_str().unwrap();
     let second = overview(&node, ANN, &format!("?limit=1&cursor={cursor}")).await;
@@ -112,7 +113,7 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
         "left tea",
     ];
 
-    // By long poll: first all events at once, then the rest after each event.
+    // Read the events by long poll: first all at once, and then again from the position of each event.
     let all = sync(&node, ANN, &start, "").await;
     let mine: Vec<String> = expected
         .iter()
@@ -172,7 +173,8 @@ async fn a_long_poll_waits_for_the_first_event() {
     assert_eq!(event_lines(&nothing), Vec::<String>::new());
 }
 
-/// The messages overflow the queue of a reader that does not read, and a bookmark is due every millisecond.
+/// The reader reads nothing until the messages have overflowed its queue, while the node tries to send a `bookmark`
+/// event every millisecond. The reader must still get every message.
 #[tokio::test]
 async fn a_slow_reader_misses_nothing() {
     let node = Node::with_fixtures_and(limits(|limits| {
@@ -230,7 +232,8 @@ async fn a_reader_that_is_far_behind_gets_its_own_events() {
     assert_eq!(received, ["message den 2", "user", "message tea 1"]);
 }
 
-/// In open mode a caller is identified only by name. The stream must not continue for a new user with the same name.
+/// Without authentication, a caller is identified only by name. A deleted user's stream must not continue for a new
+/// user with the same name.
 #[tokio::test]
 async fn a_deleted_user_receives_no_more_messages() {
     let node = node().await;

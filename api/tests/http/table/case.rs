@@ -1,4 +1,5 @@
-//! One row of the table: a request, the node's fault at that time, and the expected refusal.
+//! One case in the table of error tests: a request, any fault of the node at that time, and the expected error
+//! response.
 
 use std::fmt;
 
@@ -35,7 +36,7 @@ pub(super) struct RequestSpec {
 #[derive(Clone)]
 pub(super) enum Fault {
     Nothing,
-    /// Accounts are enforced.
+    /// The node requires authentication.
     Enforced,
     /// A limit is reached. Holds the limit's name and a function that lowers it.
     Bound(&'static str, fn(&mut Limits)),

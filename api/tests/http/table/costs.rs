@@ -14,7 +14,8 @@ use crate::harness::{Node, with_timeout};
 use crate::peak_memory::{in_own_process, peak_of};
 
 const TIMES_MAX: usize = 10;
-/// The allowance for memory that does not grow with the request. One stored value parsed into a tree takes twice this.
+/// The allowance for memory that does not grow with the request. It is low enough to detect a handler that parses one
+/// stored JSON value into a tree, which takes twice as much.
 const FIXED_BYTES: usize = 3 << 20;
 /// The allowance for hashing one password.
 const HASH_BYTES: usize = 20 << 20;
@@ -76,7 +77,8 @@ fn fillings() -> Vec<String> {
     ]
 }
 
-/// Returns a copy of the world with the longest valid JSON in every place that can store JSON.
+/// Returns a node with a copy of the fixture's state, and with the longest valid JSON in every place that can store
+/// JSON.
 async fn filled(world: &Fixture) -> Node {
     let node = world.node(ApiConfig::default());
     let [long, medium, short] = [65_000, 16_000, 4000].map(|bytes| tiny_objects(bytes).parse::<Value>().unwrap());
@@ -159,7 +161,8 @@ async fn excess(node: &Node, ask: &RequestSpec) -> Option<String> {
         let mut bytes = 0;
         while let Some(frame) = body.frame().await {
             bytes += frame.unwrap().into_data().map_or(0, |data| data.len());
-            // A stream never ends. By now it has encoded its first events, although only one piece has arrived.
+            // A stream never ends, so stop after the first piece of its body. The node has already encoded more events
+            // than that piece holds, so report a larger size.
             if ask.path().ends_with("/stream") {
                 return (status, bytes.max(BODY_BYTES / 2));
             }

@@ -9,7 +9,7 @@ use super::case::{Case, Fault, RequestSpec};
 use super::fixture::{Fixture, USED_KEY};
 use super::route::Route;
 
-/// A position from another epoch.
+/// A position from another epoch of the store's history, such as before a restore. The node treats it as expired.
 const EXPIRED: &str = "77.1.1";
 
 pub(super) fn cases(route: &Route, world: &Fixture) -> Vec<Case> {
@@ -348,7 +348,8 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
     ]);
     let other = sound.clone().header("if-match", "\"999\"");
     cases.push(Case::new(412, "precondition_failed", other));
-    // These routes create something new, so `If-None-Match: *` holds. rows.txt covers existing users and rooms.
+    // These routes create a new entity, so the condition `If-None-Match: *` is met. `rows.txt` has the cases for users
+    // and rooms that already exist.
     let creates = [
         "/v1/users",
         "/api/users",
@@ -356,7 +357,7 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/users/{user}/sessions",
         "/v1/users/{user}/password",
         "/v1/rooms",
-        // These have no revision.
+        // These routes address no entity with a revision that a condition could check.
         "/v1/txn",
         "/v1/rooms/{room}/incoming",
         "/v1/rooms/{room}/incoming/{name}",
@@ -404,7 +405,8 @@ fn replica(route: &Route) -> Vec<Case> {
         });
     }
     if ["/v1/cluster", "/v1/ws"].contains(&route.pattern) {
-        // Root's request needs no read of the state. Call as a user, who must be looked up there.
+        // On these routes, root's request does not read the state, so it would not hit the fault. Call as a user
+        // instead, because a user must be looked up in the state.
         cases
             .iter_mut()
             .for_each(|case| case.request = case.request.clone().by_user("ann"));

@@ -33,7 +33,7 @@ pub(super) struct Fixture {
     pub(super) held_token: u64,
     /// Ann's fencing token for the lock `late`, which has expired.
     pub(super) late_token: u64,
-    /// The number of a report.
+    /// The id of a moderation report.
     pub(super) report: u64,
     /// The id of a text file that ann uploaded and nothing refers to.
     pub(super) file: String,

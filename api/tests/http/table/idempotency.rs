@@ -56,7 +56,7 @@ async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
             continue;
         }
         case.request = case.request.header("idempotency-key", KEY);
-        // Malformed and unauthenticated requests are refused before the key is looked up.
+        // Malformed and unauthenticated requests are refused before the idempotency key is looked up.
         if !route.takes_keys() || matches!(case.status, 400 | 401 | 413) {
             others += 1;
             for _ in 0..2 {

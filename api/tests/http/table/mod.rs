@@ -85,8 +85,9 @@ const ABSENT: [(&str, &str); 1] = [(
     "only a bug causes it; see `conventions::errors::a_panic_is_a_500_and_the_node_goes_on`",
 )];
 
-/// Returns the reason why a documented cell has no case, or `None` if it must have one. The document lists the same
-/// errors for all routes under a room, and for all routes with a path parameter, so some of them cannot occur.
+/// Returns the reason why a documented pair of route and error code has no test case, or `None` if it must have one.
+/// The OpenAPI document lists the same errors for all routes under a room, and for all routes with a path parameter, so
+/// some of those errors cannot occur.
 fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
     if let Some((_, why)) = ABSENT.iter().find(|(absent, _)| *absent == code) {
         return Some(why);
@@ -255,7 +256,8 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
         Some((_, "local")) => "local",
         Some(_) => "",
     };
-    // The challenge names an invalid token as the reason, except in a sign-in, where the password may be the reason.
+    // The `WWW-Authenticate` header names an invalid token as the reason, except in a sign-in, where the password may
+    // be the reason.
     let mut sent = case.request.headers.iter();
     let has_token = sent.any(|(name, value)| name == "authorization" && value.starts_with("Bearer "));
     let challenge = match has_token && !case.request.is_sign_in() {

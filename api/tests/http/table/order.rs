@@ -29,7 +29,8 @@ const ORDER: [(u16, &str); 16] = [
 
 fn rank(status: u16, code: &str) -> Option<usize> {
     let found = ORDER.iter().position(|row| *row == (status, code))?;
-    // Adjacent rows with the same status share a rank. The two 404s and the two 422s are ranked separately.
+    // Adjacent rows of `ORDER` with the same status share a rank. The two 404s are ranked separately, and so are the
+    // two 422s.
     ORDER[..=found]
         .iter()
         .rposition(|row| row.0 != status || row.1 == "no route")
@@ -147,7 +148,8 @@ async fn order_of_a_general_and_a_route_specific_error() {
         let (pattern, _) = contract::route_of(document, &row.request.target).unwrap();
         let is_its = |route: &&Route| route.pattern == pattern && route.method == row.request.method;
         let route = routes.iter().find(is_its).unwrap();
-        // The checks of a whole transaction run before those of its operations.
+        // For `/v1/txn`, skip the added errors 400 and 412. They concern the whole transaction, which is checked before
+        // any of its operations.
         let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
         for flaw in FLAWS.iter().filter(|flaw| flaw.applies_to(route) && !is_early(flaw)) {
             if let Some(expected) = first((flaw.status, flaw.code), (row.status, row.code)) {

@@ -11,8 +11,8 @@ const WORKER = "page/worker.js";
 /** The time-out for subscribing. Browsers wait forever for an unreachable push service. */
 const SUBSCRIBE_MAX_MS = 20_000;
 /**
- * The time-out for each of the two steps of unsubscribing. Either step suffices, because nodes drop a subscription that
- * has ended.
+ * The time-out for removing the browser's service worker, and for removing the device from the cluster. Either removal
+ * stops the notifications, because nodes drop a subscription that has ended.
  */
 const UNSUBSCRIBE_MAX_MS = 2000;
 
@@ -63,7 +63,8 @@ export async function unsubscribe(): Promise<void> {
 /** Registers the service worker and waits until it is active. */
 export async function worker(): Promise<ServiceWorkerRegistration> {
   const registration = await navigator.serviceWorker.register(WORKER);
-  // `serviceWorker.ready` cannot be used: it resolves only in pages that the worker controls, and it controls none.
+  // `serviceWorker.ready` cannot be used here. It resolves only in pages that the worker controls, and this worker
+  // controls no page.
   const pending = registration.installing ?? registration.waiting;
   while (pending && !registration.active && pending.state !== "redundant") {
     await new Promise((changed) => {

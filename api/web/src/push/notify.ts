@@ -10,9 +10,14 @@ import { worker } from "./device.js";
 import { permits } from "./rules.js";
 
 const KEY = "quorate.notify";
-/** How long the rules are cached. A change made on another device takes effect here after this time. */
+/**
+ * How long the user's notification settings are cached. A change made on another device takes effect here after this
+ * time.
+ */
 const RULES_CACHE_MS = 60_000;
-/** Older messages cause no notification. They were imported, or arrived while the machine was asleep. */
+/**
+ * Messages older than this cause no notification. Such messages were imported, or arrived while the machine was asleep.
+ */
 const MESSAGE_AGE_MAX_MS = 3_600_000;
 const canNotify = "Notification" in window;
 

@@ -1,4 +1,5 @@
-// Nodes push nothing while a page is open, so the page applies the same notification rules itself.
+// Nodes send no push notifications while the web page is open. So the page decides itself which messages cause a
+// notification, by the same rules as the nodes.
 
 import type { NotificationRules, PushMessage } from "@quorate/client";
 

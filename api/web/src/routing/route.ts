@@ -20,7 +20,7 @@ export function replace(route: Route): void {
   try {
     history.replaceState(null, "", hash.value);
   } catch {
-    // Safari limits how often the URL may change. The next change brings it up to date.
+    // Ignore the error: Safari limits how often the URL may change. The next route change brings the URL up to date.
   }
 }
 

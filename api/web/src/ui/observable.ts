@@ -49,7 +49,10 @@ export class Observable<T> {
   };
 }
 
-/** Renders the component again only when a property has changed. A conversation has hundreds of messages. */
+/**
+ * Wraps a component so that it renders again only when a property has changed. This keeps a conversation with hundreds
+ * of messages fast.
+ */
 export function memo<P extends object>(component: FunctionComponent<P>): FunctionComponent<P> {
   class Memo extends Component<P> {
     override shouldComponentUpdate(next: Readonly<P>): boolean {

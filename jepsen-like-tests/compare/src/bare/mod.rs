@@ -89,7 +89,8 @@ async fn read_page(State(handler): State<Arc<Handler>>, uri: Uri) -> Response {
     }
 }
 
-/// Returns Quorate's canned response for the message, or else a message that was sent here and is being read back.
+/// Returns the response that was recorded from Quorate for this message. If there is none, returns the message that was
+/// sent to this handler with that seq.
 async fn read_message(
     State(handler): State<Arc<Handler>>,
     Path((room, seq)): Path<(String, u64)>,

@@ -26,7 +26,7 @@ const SET_BY_SERVER: [HeaderName; 4] = [
     header::TRANSFER_ENCODING,
 ];
 
-/// The responses in the form in which a file passes them to the handler's process.
+/// The recorded responses, as stored in the file that the bare handler's process reads.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RecordedResponses {
     tag: String,

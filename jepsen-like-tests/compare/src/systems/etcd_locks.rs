@@ -16,7 +16,7 @@ const NAME: &[u8] = b"compare-lock";
 /// The lease's ttl. It is longer than any warm-up and workload together, so that no lease needs renewing.
 const LEASE: Duration = Duration::from_secs(3 * 3600);
 const HAND_OVER: usize = 0;
-/// The kind of operation in which the lock was free. Its latency is that of the call.
+/// The index of the operation kind for acquiring a lock that was free. Its latency is the duration of the call.
 const ACQUIRE: usize = 1;
 
 pub(super) struct Locks {

@@ -108,7 +108,7 @@ struct Publishes {
 }
 
 impl Target for Publishes {
-    /// The number of the text, and its sequence number in the stream.
+    /// The number that identifies the published text, and the sequence number that the stream gave it.
     type Receipt = (u64, u64);
 
     fn kinds(&self) -> &'static [&'static str] {

@@ -24,8 +24,8 @@ const TTL_MS: std::ops::Range<u64> = 200..2000;
 const WAIT_MS_MAX: u64 = 1500;
 /// How often a client polls while it waits for a lock.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// Extra time after a wait has expired. A leader may have to be elected, then decides the wait, and this node has to
-/// apply that decision.
+/// The extra time that a client allows for the outcome after its time to wait for the lock has run out. A leader may
+/// have to be elected, that leader must decide the outcome, and this node must apply the decision.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn step(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
@@ -127,10 +127,11 @@ async fn acquire(
     }
 }
 
-/// The node did not report the outcome of a wait in time.
+/// The node did not report in time whether a queued lock request was granted.
 struct Undecided;
 
-/// Polls this node until the wait is decided. Returns `None` if the wait ended without a grant.
+/// Polls this node until the queued lock request has an outcome. Returns `None` if the request left the queue without
+/// getting the lock.
 async fn wait(
     stage: &ClientState,
     core: &Core,
@@ -141,8 +142,8 @@ async fn wait(
     let timeout = Duration::from_millis(wait_ms) + DECISION_TIMEOUT;
     let end = Instant::now() + timeout;
     while Instant::now() < end {
-        // Wait until the node has applied the request, as the HTTP handler does. Otherwise the node would report the
-        // wait as over.
+        // Wait until the node has applied the lock request, as the HTTP handler does. Otherwise the node would not find
+        // the request in the queue, and would report it as finished.
         if core.applied.borrow().revision < since {
             tokio::time::sleep(POLL_INTERVAL).await;
             continue;

@@ -29,7 +29,8 @@ impl Invariant for DurableMajority {
             .filter(|node| node.is_durable(applied))
             .map(|node| node.id)
             .collect();
-        // The membership may have changed since the entry was committed, so accept either configuration.
+        // The membership may have changed since the entry was committed, so accept a majority of either the latest or
+        // the committed configuration.
         let holds = node.configs.iter().any(|config| has_majority(config, &keepers));
         match holds || node.configs.is_empty() {
             true => Ok(()),

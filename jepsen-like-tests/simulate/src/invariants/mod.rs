@@ -243,7 +243,8 @@ mod tests {
             seen(3, &[]),
         ];
         assert!(is_violated(election_safety::ElectionSafety::default().check(&alone)));
-        // One of the leader's voters has since voted for a later candidate.
+        // Node 2 may have voted for the leader before it moved its vote to a later candidate, so it still counts
+        // towards the majority.
         let elected = [
             leads(voted(seen(1, &[]), 2, 1), 2),
             voted(seen(2, &[]), 3, 3),

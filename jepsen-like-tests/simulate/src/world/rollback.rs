@@ -1,8 +1,8 @@
-//! Restarts a node on an older copy of its disk, when the other members know that it had confirmed more. The node must
-//! exit before it takes part in Raft.
+//! Restarts a node on an older copy of its disk. The other members know that the node had confirmed log entries that
+//! the copy lacks, so the node must exit before it takes part in Raft.
 //!
-//! The invariants still treat the node as crashed, with its original disk. So a vote or an acknowledgement from the
-//! copy violates them.
+//! The invariant checks still treat the node as crashed, with its original disk. So they report a violation if the node
+//! votes or acknowledges an entry while it runs on the copy.
 
 use std::fmt::Write;
 use std::time::Duration;

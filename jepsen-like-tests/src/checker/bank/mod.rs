@@ -86,7 +86,8 @@ impl Checker for Bank {
                 ));
             }
         }
-        // Without the ledger, only the totals are checked, and no node counts as drained.
+        // If the history has no final read of the ledger, only the sums of the balances are checked, and no node's
+        // final balances count as verified.
         let mut drained = 0;
         if let Some(ledger) = ledger {
             let last = apply_ledger(first, &transfers, ledger, &mut judgement)?;

@@ -61,7 +61,8 @@ fn the_ledger_reveals_errors_that_keep_the_total() {
         (ending(&[], 10, 10), "lost"),
         (ending(&["done", "refused"], 6, 14), "refused but made"),
         (ending(&["done", "other"], 7, 13), "never asked for"),
-        // First a transfer that was applied twice, then one that was applied without its ledger entry.
+        // In the first case below, a transfer was applied twice. In the second, a transfer was applied without its
+        // ledger entry.
         (ending(&["done"], 4, 16), "wrong balances"),
         (ending(&["done"], 5, 15), "wrong balances"),
     ] {

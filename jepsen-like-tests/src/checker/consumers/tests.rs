@@ -124,7 +124,8 @@ fn a_message_that_overtakes_another_is_found() {
         ["out of order", "skipped"]
     );
     assert_eq!(Scenario::new().work(&[(2, 1)]).found(), ["out of order", "skipped"]);
-    // The member processed message 1 but died before the ack, so only the group's delivery rule is violated.
+    // The member processed message 1 but died before the ack, so the group should not have delivered message 2 yet. The
+    // order of processing is still correct, so that is the only violation.
     let mut scenario = Scenario::new();
     scenario.get(&[(1, 1)]).process(&[(1, 1)]).time_out().work(&[(2, 1)]);
     assert_eq!(scenario.found(), ["skipped"]);

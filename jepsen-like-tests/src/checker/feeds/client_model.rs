@@ -1,4 +1,5 @@
-//! A model of a client that loads an overview and then follows the user feed, as the manual recommends.
+//! A model of a client that loads the overview of a user's rooms and then follows the user's feed of events, as the
+//! manual recommends.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The fields of a message, a feed event or an overview's room that the checker uses.
+/// The fields that the checker uses from a message, from a feed event, or from an entry in the list of a user's rooms.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct FeedItem {
     /// The event type. Empty for a message or a room.
@@ -61,7 +62,7 @@ impl FeedItem {
     }
 }
 
-/// A user's rooms, as reconstructed from the overview and the feed.
+/// A user's rooms, as reconstructed from the initial list of rooms (the overview) and the later feed events.
 #[derive(Debug)]
 pub struct FeedState {
     user: String,

@@ -200,7 +200,7 @@ fn ordered(lock: &Lock) -> Vec<Ordered> {
 fn holds(lock: &Lock) -> HashMap<u64, Hold> {
     let mut holds: HashMap<u64, Hold> = HashMap::new();
     for attempt in &lock.attempts {
-        // A grant that may already have expired when the response arrives promises no duration.
+        // If the lock may already have expired when the response arrived, no minimum time of holding it is guaranteed.
         if let Some(granted) = attempt.granted.filter(|granted| granted.expires_in_ms > 0) {
             holds.entry(granted.token).or_default().ttl_ns = Some(attempt.request.ttl_ms * MS);
         }
@@ -232,7 +232,7 @@ fn holds(lock: &Lock) -> HashMap<u64, Hold> {
     holds
 }
 
-/// Checks that no holder is told that its lock is lost before the hold can have ended.
+/// Checks that no holder is told that its lock is lost before the lock can have expired or been released.
 fn check_lost(name: &str, lock: &Lock, ends: &EarliestEnds, judgement: &mut Findings) {
     let lost = lock
         .uses

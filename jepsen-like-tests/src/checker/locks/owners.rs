@@ -1,4 +1,5 @@
-//! Checks that each attempt only moves forward, from waiting to holding to gone, and that waiters are served in order.
+//! Checks that each attempt to acquire a lock passes through its stages in order: waiting, holding, and finished. Also
+//! checks that waiters are served in order.
 
 use std::collections::{HashMap, HashSet};
 

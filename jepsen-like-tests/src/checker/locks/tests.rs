@@ -299,7 +299,8 @@ fn a_token_that_was_given_twice_is_found() {
 
 #[test]
 fn an_accepted_stale_token_is_found() {
-    // Ann's grant promises no duration, so only the write under the stale token can cause a violation.
+    // Ann's lock may expire at once, so Bob's grant alone is valid. Only the later write with Ann's stale token can
+    // cause a violation.
     let mut history = History::default();
     history.attempt((10, 20), "ann", Kind::Ok).value(json!(Granted {
         token: 3,

@@ -191,7 +191,8 @@ fn a_refusal_without_a_reason_is_found() {
         .refused("k", (2, 3), 1, "b")
         .write("k", (4, 5), "c", 2);
     assert_eq!(history.violations(), ["refused wrongly"]);
-    // A read after the refusal still sees rev 1, so the next write cannot explain the refusal.
+    // A read after the refusal still sees rev 1. So the write of rev 2 took effect after the refusal, and cannot
+    // explain it.
     let mut history = History::default();
     history
         .write("k", (0, 1), "a", 1)

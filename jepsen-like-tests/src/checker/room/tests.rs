@@ -43,7 +43,7 @@ fn events(scenario: &str) -> String {
             "batch" => format!(r#","value":{:?}"#, words[1].split(',').collect::<Vec<_>>()),
             _ => String::new(),
         };
-        // A drain happens after all other operations.
+        // The final read of a room (`drain`) happens after all other operations.
         let (begin, end) = if f == "drain" {
             ("1000", "1001")
         } else {
@@ -302,7 +302,7 @@ fn a_stale_read_is_not_linearizable() {
          read 21-30 -> 1:a
          drain 1 -> 1:a 2:b",
     );
-    // The read is ordered before b, but b ended before the read began.
+    // The read did not see message `b`, although the send of `b` ended before the read began.
     assert_eq!(found, [Violation::NotLinearizable { index: 2, before: 4 }]);
 }
 
@@ -314,7 +314,8 @@ fn a_read_older_than_an_earlier_read_is_not_linearizable() {
          read 11-15 -> empty
          drain 1 -> 1:a",
     );
-    // The unknown send may take effect at any time, but not both before 10 and after 11.
+    // The send of unknown outcome may take effect at any time. But the first read needs that time to be before 10, and
+    // the second read needs it to be after 11.
     assert_eq!(found, [Violation::NotLinearizable { index: 2, before: 4 }]);
 }
 

@@ -12,8 +12,8 @@ struct Progress {
     seq: u64,
     /// The rev that all further changes must exceed. `None` while it is unknown.
     rev: Option<u64>,
-    /// The rev after which no edit may be missing: that of the `Last-Event-ID`, or of the first bookmark after a
-    /// replay.
+    /// The connection must deliver every edit after this rev. It is the rev of the `Last-Event-ID`, or, if the
+    /// connection began by replaying old messages, the rev of its first bookmark.
     complete_from: Option<u64>,
     edits: BTreeSet<u64>,
     bookmark: Option<u64>,

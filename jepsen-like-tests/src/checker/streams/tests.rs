@@ -150,7 +150,8 @@ fn a_gap_is_found() {
 
 #[test]
 fn a_duplicate_is_found() {
-    // Repeats the message whose send has an unknown outcome, and so an unknown rev.
+    // The connection resumes after message 4 but delivers it again. The send of that message has an unknown outcome, so
+    // its rev is unknown too.
     assert_eq!(
         violations(by_id(4, None), &[message(4, "m4"), message(5, "m5")]),
         ["duplicate"]
@@ -204,7 +205,8 @@ fn changes_out_of_rev_order_are_found() {
 fn an_edit_that_is_left_out_is_found() {
     let frames = [message(4, "m4"), message(5, "m5")];
     assert_eq!(violations(by_id(3, None), &frames), ["edit left out"]);
-    // A bookmark also promises that no edit is missing, even after a replay.
+    // A `bookmark` event also promises that no edit is missing, even on a connection that began by replaying old
+    // messages.
     let frames = [message(3, "m3"), bookmark(34), bookmark(36)];
     assert_eq!(violations(by_seq(2), &frames), ["edit left out"]);
 }

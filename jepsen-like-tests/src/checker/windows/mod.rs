@@ -31,7 +31,8 @@ use crate::history::Event;
 /// The target number of operations in a window. A window is longer if it cannot be cut there. Each step of the search
 /// stores a bit set as long as the window, so longer windows only cost memory and time.
 const WINDOW_OPERATIONS: usize = 200;
-/// The maximum number of operations in a searched window. Longer windows are checked only by the sweeps.
+/// The maximum number of operations in a window that is searched. Longer windows are checked only by the register and
+/// room checkers.
 const WINDOW_OPERATIONS_MAX: usize = 1000;
 /// The time-out for searching one window. A window with few unknown outcomes takes well under a millisecond.
 const WINDOW_TIMEOUT: Duration = Duration::from_secs(1);
@@ -136,7 +137,8 @@ fn cut(of: &str, mut operations: Vec<TimedOp>, windows: &mut Vec<Window>) {
             state,
             operations: window.to_vec(),
         });
-        // The write with the highest rev determines the next window's state, whatever order the search finds.
+        // The write with the highest rev determines the next window's initial state, whichever order of operations the
+        // search finds.
         let writes = window.iter().filter_map(|timed| timed.op.written());
         state = writes.chain([state]).max_by_key(|state| state.rev).unwrap_or(state);
     }

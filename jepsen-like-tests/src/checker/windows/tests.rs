@@ -1,4 +1,5 @@
-//! Tests that the general linearizability checker finds the same violations as the sweep.
+//! Tests that the general linearizability checker finds the same violations as the specialized register and room
+//! checkers.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -274,8 +275,8 @@ fn script(recorded: &[Recorded]) -> Vec<Event> {
     let mut script = HistoryBuilder::default();
     for (process, this) in recorded.iter().enumerate() {
         let process = process as u64;
-        // Starts get even times and ends get odd times, to avoid ties. The sweep treats a tie as concurrent, whereas
-        // the search would follow the order of the events.
+        // Starts get even times and ends get odd times, to avoid ties. The register checker treats operations with tied
+        // times as concurrent, whereas the general checker would follow the order of the events.
         script.begin(process, 2 * this.invoke, this.f, "k");
         if !this.asked.is_null() {
             script.value(this.asked.clone());

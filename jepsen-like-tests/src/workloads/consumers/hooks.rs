@@ -19,12 +19,12 @@ use crate::receiver::Receiver;
 use crate::workloads::RunContext;
 use crate::workloads::client::{first_node, retry_until_status};
 
-/// The maximum number of requests that the receiver refuses in a row for one room. It refuses half of all requests.
-/// With an independent coin toss for each, some change in a long run would fail ten times in a row and block its room
-/// for minutes.
+/// The maximum number of consecutive requests for one room that the receiver refuses. The receiver refuses half of all
+/// requests. If it decided each one independently, some delivery in a long run would fail ten times in a row, and block
+/// its room for minutes.
 const REFUSALS_MAX: u32 = 2;
-/// How long the drain waits without a newly accepted delivery before it gives up. Faults may have made a hook back off
-/// for a while.
+/// How long the final wait for deliveries continues without a newly accepted one before it gives up. Faults may have
+/// made a hook back off for a while.
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 

@@ -18,11 +18,12 @@ use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply};
 pub(super) const GROUP: &str = "workers";
 pub(super) const PATH: &str = "/v1/consumers/workers";
 const VISIBILITY_MS: u64 = 1000;
-/// The largest `attempts_max` that a group allows, so that no change becomes a dead letter.
+/// The largest `attempts_max` that a consumer group allows. The workload uses it so that the group never gives up on
+/// delivering a change.
 const ATTEMPTS_MAX: u64 = 1000;
 const BATCH_MAX: u64 = 1000;
-/// The maximum size of a small batch. One request in `SMALL_ONE_IN` asks for a small batch, which splits a room's
-/// changes.
+/// The maximum size of a small batch. One request in `SMALL_ONE_IN` asks for a small batch, so that the changes of one
+/// room are split over several batches.
 const SMALL_BATCH_MAX: u64 = 3;
 const SMALL_ONE_IN: u32 = 4;
 const WAIT: Duration = Duration::from_millis(500);

@@ -34,8 +34,8 @@ const SENDERS: u64 = 3;
 const MEMBERS: u64 = 3;
 /// The maximum number of messages in a burst. Bursts ensure that members get batches of several messages.
 const BURST_MAX: u64 = 5;
-/// The maximum pause between bursts. It gives about two messages a second per room, and a hook that backs off half the
-/// time can deliver about six.
+/// The maximum pause between bursts of messages. It results in about two messages a second per room. A hook can keep up
+/// with that: it delivers about six a second even if it backs off half the time.
 const THINK: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Default)]
@@ -45,7 +45,8 @@ pub struct Consumers {
     hooks: OnceLock<Hooks>,
 }
 
-/// The highest seq seen in each room. Used only to decide when the drain can stop.
+/// The highest message sequence number seen in each room. Used only to decide when to stop waiting for deliveries at
+/// the end of a run.
 #[derive(Debug, Default)]
 struct HighestSeqs(Mutex<BTreeMap<String, u64>>);
 
@@ -89,7 +90,8 @@ impl Workload for Consumers {
         for room in ROOMS {
             stage.cluster.create_room(node, room).await?;
         }
-        // This retries, because a new cluster accepts groups only after its cluster version has been raised.
+        // Retry, because a new cluster refuses consumer groups until it has raised its cluster version, which enables
+        // newer features.
         retry_until_status(stage, node, member::create_group(), 200).await?;
         let hooks = Hooks::create(stage).await?;
         self.hooks.set(hooks).ok().context("the workload was already prepared")

@@ -23,9 +23,11 @@ const WAIT: Duration = Duration::from_millis(500);
 pub(super) struct Follower {
     client: Client,
     user: String,
-    /// The position after the last received event. `None` if the client must start again from the overview.
+    /// The position in the feed after the last received event. `None` if the client must first get a new starting
+    /// position from `/v1/overview`.
     pub(super) position: Option<String>,
-    /// The positions of the events on the last connection, for rewinding.
+    /// The positions of the events received on the last connection. The client sometimes resumes from one of them, to
+    /// receive events again.
     earlier: Vec<String>,
 }
 
@@ -90,7 +92,8 @@ impl Follower {
         );
     }
 
-    /// Fetches the overview, whose position the feed continues from. Returns `false` if the request failed.
+    /// Fetches `/v1/overview`, which returns the user's rooms and the position from which to read the feed. Returns
+    /// `false` if the request failed.
     async fn fetch_overview(&mut self, node: u64) -> Result<bool> {
         self.client.record(Kind::Invoke, OVERVIEW, Entry::of(&self.user, node));
         match self
@@ -212,7 +215,8 @@ impl Follower {
         Ok(Err(refused.to_string()))
     }
 
-    /// Reads the feed up to `end` from a healthy node, and then records that node's overview.
+    /// Reads the feed up to the position `end` from a healthy node. Then records that node's `/v1/overview` response
+    /// (the user's rooms) in the history.
     pub(super) async fn drain_to(&mut self, node: u64, end: &str) -> Result<()> {
         while self.position.is_none() {
             self.fetch_overview(node).await?;

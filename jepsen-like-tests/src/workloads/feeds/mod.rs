@@ -30,7 +30,8 @@ const DRAIN_PAGE: u64 = 500;
 
 #[derive(Debug, Default)]
 pub struct Feeds {
-    /// The position at which each follower stopped. The drain resumes from there.
+    /// The feed position at which each user's client stopped reading. The final read at the end of the run resumes from
+    /// there.
     positions: Arc<Positions>,
 }
 

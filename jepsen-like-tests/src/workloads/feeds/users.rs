@@ -112,8 +112,8 @@ async fn read(client: &mut Client, node: u64, room: &str, me: &str, seq: u64) ->
     Ok(())
 }
 
-/// Bans one user at a time. Sends a message at the start and at the end of each ban, whose revs mark a range in which
-/// the user was certainly banned.
+/// Bans one user at a time. Sends a message right after each ban starts and another before it ends. The user was
+/// certainly banned between the revisions of those two messages.
 pub(super) async fn ban(mut client: Client) -> Result<()> {
     while !client.is_stopping() {
         client.pause(BAN_DURATION_MAX).await;

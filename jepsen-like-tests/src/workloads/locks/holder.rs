@@ -137,8 +137,8 @@ impl Hold<'_> {
         self.end(ADD, entry, reply, 200, |answer| {
             let rev = answer.json()?.get("rev").and_then(Value::as_u64);
             let rev = rev.with_context(|| format!("no rev: {answer}"))?;
-            // A replayed response shows the counter's current state. If the counter has changed since, the rev of this
-            // write is unknown.
+            // The response to a retried write shows the counter's current state. If another write has changed the
+            // counter since, the revision of this write is unknown.
             let rev = (counter_value(answer)? == from + 1).then_some(rev);
             Ok((Some(json!(Added { from })), rev))
         })

@@ -1,5 +1,6 @@
 //! The lock workloads: clients acquire, renew, lose and release a few locks, and increment counters while holding them.
-//! In `locks`, fencing tokens guard the counters. In the control, `locks-unfenced`, nothing does.
+//! In `locks`, fencing tokens guard the counters. In `locks-unfenced` nothing guards them, so that workload is expected
+//! to lose updates.
 
 mod contender;
 mod fence;
@@ -62,7 +63,7 @@ const UNFENCED: LockParams = LockParams {
     long_pause_probability: 0.3,
 };
 
-/// How long the drain waits for a lock. It covers the longest ttl plus an election.
+/// How long the final check after the faults waits to acquire a lock. It covers the longest ttl plus an election.
 const DRAIN_WAIT: Duration = Duration::from_secs(20);
 
 /// The lock workload whose writes are guarded by fencing tokens.

@@ -17,7 +17,7 @@ const SERVICE: &str = "/v1/services/orders";
 const LIVING_TTL: Duration = Duration::from_secs(2);
 const DYING_TTL: Duration = Duration::from_millis(500);
 const LATE_MAX: Duration = Duration::from_secs(1);
-/// The store counts whole milliseconds.
+/// The tolerance for rounding errors, because the store counts whole milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -51,7 +51,7 @@ async fn fail_over(cluster: &Cluster, round: u64) -> Result<()> {
     let dead = DeadInstance::after_last_heartbeat(cluster, old, format!("with-leader-{round}")).await?;
     cluster.kill(old).await?;
     cluster.leader_after(old).await?;
-    // The store's time stands still while there is no leader.
+    // Measure from now, because ttls do not count down while there is no leader.
     let led = Instant::now();
     cluster.restart(old)?;
     dead.wait_gone(cluster, &cluster.others(old), led).await?;

@@ -79,7 +79,8 @@ async fn the_next_leader_takes_a_hook_over() {
         }
     }
     for room in ROOMS {
-        // The old leader's last request may have been accepted after its death.
+        // Allow duplicates, because the receiver may have accepted the old leader's last request after that leader
+        // died.
         let mut seqs = accepted[room].clone();
         seqs.dedup();
         assert_eq!(seqs, [1, 2, 3, 4, 5, 6], "{room}");

@@ -31,7 +31,7 @@ async fn a_failover_in_an_idle_store_does_not_restart_a_ttl() {
 
     cluster.kill(old).await.unwrap();
     let new = cluster.leader_after(old).await.unwrap();
-    // A write sets the store's time from the new leader's clock.
+    // This write makes the new leader set the store's time, from which the remaining ttl is computed.
     cluster.create_room(new, "after").await.unwrap();
     let left = left_ms(&cluster, new).await.unwrap();
     assert!(left <= TTL_MS - 1000, "{left} ms are left");

@@ -28,7 +28,7 @@ struct Waiter {
     place: usize,
     node: u64,
     is_shared: bool,
-    /// Consecutive shared waiters meet at this barrier while they hold the lock.
+    /// Waiters that get the lock together in shared mode meet at this barrier while they hold it.
     together: Arc<Barrier>,
     /// The node to kill while this waiter releases the lock.
     kills: Option<u64>,

@@ -66,7 +66,7 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
     };
     let faults = async {
         more_holds(4).await;
-        // Let the node with the wrong clock lead for a while.
+        // Let node 2, whose wall clock is wrong, lead for a while.
         let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": 2 }));
         let transferred = async || cluster.expect(1, transfer.clone(), 200).await;
         eventually("node 2 leads", WAIT_LIMIT, transferred).await.unwrap();

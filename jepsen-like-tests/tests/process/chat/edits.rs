@@ -51,7 +51,7 @@ pub(crate) async fn send_until_status(cluster: &Cluster, call: &Call, status: u1
 /// The acknowledged changes, in order. The rev of a redaction is read later, because a 204 response has no body.
 #[derive(Debug, Default)]
 struct Changes {
-    /// `edit` or `redact`, the seq, and the rev of an edit.
+    /// For each change: its kind (`edit` or `redact`), the message's seq, and the new revision if it is an edit.
     changes: Vec<(&'static str, u64, Option<u64>)>,
     /// The rev and text of every edit, by seq.
     texts: BTreeMap<u64, Vec<(u64, String)>>,
@@ -99,8 +99,8 @@ struct Reader {
 }
 
 impl Reader {
-    /// Reads up to `count` events from the node, not counting bookmarks, and disconnects. Returns early if the stream
-    /// ends or the node is unavailable.
+    /// Reads up to `count` events from the node, and disconnects. Bookmark events, which carry only a position to
+    /// resume from, are not counted. Returns early if the stream ends or the node is unavailable.
     async fn read(&mut self, cluster: &Cluster, node: u64, count: usize) {
         let call = match &self.last_id {
             Some(id) => Call::get(STREAM).header("Last-Event-ID", id),

@@ -65,7 +65,8 @@ async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
         let join = Call::new(reqwest::Method::PUT, format!("/v1/rooms/{room}/members/ann"));
         cluster.expect(1, join.json(&json!({})), 201).await.unwrap();
     }
-    // This write waits for the version upgrade. Before that, a new cluster refuses the reads below.
+    // This write waits until the new cluster has raised its cluster version. Before that, the cluster would refuse the
+    // reads below.
     let kept = Call::new(reqwest::Method::PUT, "/v1/me/data/theme").as_user("ann");
     cluster
         .expect(1, kept.json(&json!({ "value": "dark" })), 204)

@@ -18,7 +18,8 @@ async fn start() -> (Cluster, [Browser; 2]) {
     let args = ["--outgoing-allow", "127.0.0.1", "--push-contact", CONTACT];
     let cluster = Cluster::options().serve_args(&args).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    // Each node may generate a key here. All must return the one that is stored.
+    // Each node may generate a web push key when it is asked for one. All nodes must return the one key that the
+    // cluster has stored.
     let key = async |id| {
         cluster
             .expect(id, Call::get("/v1/push/key"), 200)

@@ -20,7 +20,7 @@ use crate::{CLUSTER_VERSION, WAIT_LIMIT, sample_logs};
 const WORDS: usize = 200;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Room and seq.
+/// Identifies a message by its room and its sequence number in that room.
 type MessageRef = (String, u64);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

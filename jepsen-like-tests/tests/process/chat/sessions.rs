@@ -91,7 +91,7 @@ impl AuthCluster {
         }
     }
 
-    /// Opens a stream on every node and reads its first bookmark.
+    /// Opens a stream on every node and reads its first bookmark event, which carries only a position to resume from.
     async fn streams(&self, token: &str) -> Vec<Stream> {
         let mut streams = Vec::new();
         for node in self.cluster.ids() {

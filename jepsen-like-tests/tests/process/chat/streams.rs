@@ -166,7 +166,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
     assert_eq!(ids[0], ids[1]);
     assert_eq!(ids[1], ids[2]);
 
-    // Last-Event-ID wins over `after`.
+    // If a request has both, the `Last-Event-ID` header takes precedence over the `after` parameter.
     for seq in 1..last {
         for node in cluster.ids() {
             let id = &ids[0][seq as usize - 1];
@@ -193,13 +193,13 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
     }
 }
 
-/// An idle stream sends bookmarks, and a client can resume from them.
+/// An idle stream sends bookmark events, which carry only a position. A client can resume from that position.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_resumes_from_a_bookmark() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let mut stream = open(&cluster, 1, Call::get(PATH)).await;
-    // The API promises a bookmark at least every 15 s.
+    // The API promises that a stream sends a `bookmark` event at least every 15 s.
     let bookmark = stream
         .next_named("bookmark", Duration::from_secs(16))
         .await

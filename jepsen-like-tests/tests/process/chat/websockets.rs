@@ -205,7 +205,7 @@ async fn a_terminated_node_responds_to_pending_sends_and_closes_the_socket() {
     );
     assert_eq!(status.unwrap().code(), Some(0));
     assert_eq!(code.unwrap(), 1001);
-    // The node applied no send without responding to it. Frames that it never read were not applied.
+    // The node must have responded to every send that it applied. WebSocket frames that it never read were not applied.
     let position = cluster
         .wait_writable(cluster.leader().await.unwrap(), "hall")
         .await

@@ -210,7 +210,7 @@ async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
         cluster.wait_writable(*away, "hall").await.unwrap();
     }
     purge(cluster, &[*stale, *away]).await;
-    // After a restart, the nodes know the history of leader changes only from their files.
+    // Restart the nodes, so that they know the history of leader changes only from their files.
     for id in [*stale, *away] {
         cluster.terminate(id, WAIT_LIMIT).await.unwrap();
         cluster.restart(id).unwrap();
@@ -282,7 +282,7 @@ async fn an_empty_node_under_a_removed_id_exits_with_the_reason() {
 /// Starts node `id` with this directory on free ports, and returns its process and URL. `others` is the rest of its
 /// `--initial-cluster`.
 fn start_elsewhere(cluster: &Cluster, id: u64, data: &Path, others: &str) -> (Process, String) {
-    // No other test uses this cluster's addresses.
+    // The ports stay free after these listeners are dropped, because no other test uses this cluster's IP addresses.
     let listeners = [(); 2].map(|()| TcpListener::bind((cluster.node(id).address().ip(), 0)).unwrap());
     let [client, peer] = listeners.map(|listener| listener.local_addr().unwrap());
     let args = format!(

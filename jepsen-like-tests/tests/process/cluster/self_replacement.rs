@@ -79,8 +79,8 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     expect_voters(&cluster, [1, 3, 202]).await;
     cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
 
-    // An operator removes the node. No member then has its address, so the node must find out that each of its earlier
-    // ids is used up.
+    // An operator removes the node from the cluster. No member then has the node's address, so the node must itself
+    // find out that none of its earlier ids can be used again.
     lose_disk(&cluster, 2).await;
     eventually("the node is removed", WAIT_LIMIT, async || {
         let answer = cluster.request_removal(1, 202).await?;

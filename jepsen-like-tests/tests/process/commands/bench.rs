@@ -52,7 +52,7 @@ async fn count(cluster: &Cluster, list: &str) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_a_quick_build_causes_a_warning() {
-    // Cargo keeps the quick build in a folder of this name.
+    // Cargo puts the unoptimised ("quick") build in a folder named `debug`.
     let is_quick = built_binary().unwrap().parent().unwrap().ends_with("debug");
     let cluster = Cluster::options().start().await.unwrap();
     let output = bench(&cluster, "send --clients 1 --rooms 1 --duration 300ms --warm-up 100ms").await;
@@ -80,7 +80,8 @@ async fn messages_are_sent_counted_and_read_back() {
     assert_eq!(printed["settings"]["message_bytes"], 256);
     assert_eq!((count(&cluster, "rooms").await, count(&cluster, "users").await), (3, 2));
 
-    // An open loop over HTTP/2 with idempotency keys. `--cleanup` removes everything that the run created.
+    // Send at a fixed rate, whether or not responses arrive, over HTTP/2 with idempotency keys. `--cleanup` removes
+    // everything that the run created.
     let line = "send --rate 100 --rooms 2 --http 2 --keyed --nodes leader --cleanup --message-bytes 5";
     let printed = measured(&cluster, line).await;
     let open = &printed["open_loop"];
@@ -182,7 +183,7 @@ async fn the_gap_of_a_failover_is_found_and_nothing_is_lost() {
     assert_eq!(printed["lost"], 0);
     assert!(printed["acknowledged"].as_u64().unwrap() > 100, "{printed}");
 
-    // If the kill command does nothing, the leader stays. The run must fail instead of reporting a gap.
+    // If the kill command does nothing, the leader stays. The run must then fail instead of reporting a failover time.
     let line = "failover --rounds 1 --calm 100ms --recover-within 1s --kill-command true";
     let output = bench(&cluster, line).await;
     assert_eq!(output.code, Some(1), "{output:?}");

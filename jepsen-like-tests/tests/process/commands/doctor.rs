@@ -98,7 +98,7 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     cluster.create_room(1, "later").await.unwrap();
     let read = quorate_torture::http::Call::get("/v1/rooms/later");
     cluster.expect(3, read, 200).await.unwrap();
-    // This makes node 1 ask node 3 for what it has applied.
+    // This request makes node 1 ask node 3 for its last applied entry, so that node 1 can detect the rollback below.
     cluster.membership(1).await.unwrap();
     cluster.kill(3).await.unwrap();
     cluster.restore_data(3, &copy).unwrap();

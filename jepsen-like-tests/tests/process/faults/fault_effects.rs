@@ -47,7 +47,7 @@ async fn clients_do_not_reach_a_node_that_is_cut_off_from_them(cluster: &Cluster
     let leader = cluster.leader().await.unwrap();
     cluster.cut_clients(leader).unwrap();
     assert!(!answers(cluster, leader).await);
-    // Its peers can still reach it.
+    // The leader is cut off only from clients, so its peers can still reach it.
     assert!(leads_for_others(cluster, leader).await);
     cluster.reconnect_clients(leader).unwrap();
     eventually("it answers again", WAIT_LIMIT, async || {
@@ -133,7 +133,8 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
     cluster.fill_disk(leader, 64 << 20).unwrap();
     let write = || Call::post(messages("hall"), &json!({ "text": "no room" }));
     let patience = Deadline::new("writes are refused", WAIT_LIMIT);
-    // Wait for the metric before writing, because the room's checker does not expect this message.
+    // Write only after the metric shows the low disk. An earlier write could succeed, and the checker does not expect
+    // this message in the room.
     while !cluster
         .metric(leader, "quorate_disk_low")
         .await

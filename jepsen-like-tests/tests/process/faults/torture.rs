@@ -262,7 +262,8 @@ impl Checker for AlwaysViolated {
     }
 }
 
-/// Also checks that a stopped run ends early, but still heals, drains and reports.
+/// Also checks that a run that is stopped ends early, but still heals its faults, reads the final state and writes its
+/// report.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_violation_or_a_broken_contract_fails_a_run_that_was_stopped_early() {
     let folder = tempfile::tempdir().unwrap();

@@ -211,8 +211,8 @@ async fn feeds_match_the_rooms_while_leaders_die() {
     for (what, least) in [("users", 10), ("events", 500), ("bans", 3), ("unread messages", 10)] {
         assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
     }
-    // Drop one message from each read of a feed. Dropping a single one could go unnoticed, because it may be delivered
-    // twice or a count may cover the gap.
+    // Drop one message from each read of a feed. The checker could miss a single dropped message: the message may be
+    // delivered a second time, or a count of messages in the feed may account for it.
     run.assert_found(&[&FeedChecker], |events| {
         let is_message = |event: &Value| event["event"] == "message";
         let told = done(events, feeds::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());

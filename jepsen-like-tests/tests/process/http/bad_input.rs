@@ -47,7 +47,8 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
     }
     let leader = cluster.leader().await.unwrap();
     let follower = cluster.others(leader)[0];
-    // The version upgrade also changes the store, so wait for it before recording the state.
+    // A new cluster raises its cluster version by itself, and that changes the store. So wait for it before recording
+    // the state.
     cluster.wait_version(crate::CLUSTER_VERSION).await.unwrap();
     let before = store(&cluster, leader).await;
 
@@ -80,7 +81,7 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
     }
 }
 
-/// Returns the store's position, which any change would advance, and its visible content.
+/// Returns the store's position in its history, which any write would advance, and the store's visible content.
 async fn store(cluster: &Cluster, node: u64) -> (String, Vec<Value>) {
     let mut seen = Vec::new();
     let mut position = String::new();

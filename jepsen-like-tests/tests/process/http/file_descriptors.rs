@@ -37,7 +37,8 @@ async fn more_readers_than_descriptors_leave_the_leader_working() {
     }
     assert!((LIMIT / 8..LIMIT / 4).contains(&admitted), "{admitted} streams");
 
-    // The leader has to accept a peer's connections, and to open new segments of its log.
+    // Even now the leader must have file descriptors left to accept a peer's connections, and to open new segments of
+    // its log.
     let follower = cluster.others(leader)[0];
     cluster.kill(follower).await.unwrap();
     cluster.restart(follower).unwrap();

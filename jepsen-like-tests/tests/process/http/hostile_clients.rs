@@ -24,8 +24,8 @@ const CROWD: ClientCounts = ClientCounts {
 const CUT_WITHIN: Duration = Duration::from_secs(60);
 /// The normal client's pause between requests, so that its stored messages do not grow with the machine's speed.
 const PAUSE: Duration = Duration::from_millis(50);
-/// The maximum growth of the node's memory after the crowd has left. It covers the normal client's messages and partly
-/// free pages. The crowd itself takes over 40 MB.
+/// The maximum growth of the node's memory after the hostile clients have left. It allows for the normal client's
+/// messages and for partly free memory pages. While connected, the hostile clients take over 40 MB.
 const HELD_BYTES_MAX: u64 = 6_000_000;
 
 /// jemalloc is configured not to cache freed memory, so all remaining memory is in use by the node.
@@ -35,8 +35,8 @@ async fn crowds_are_cut_while_a_normal_client_is_served() {
     serve_beside_a_crowd(options, |_| HELD_BYTES_MAX).await;
 }
 
-/// Uses jemalloc's shipped settings. It keeps a cache for each thread, so the limit is a fraction and not a number of
-/// bytes.
+/// Uses the jemalloc settings that the product ships with. jemalloc then keeps a cache for each thread, so the memory
+/// that may remain is a fraction of what the hostile clients took, not a fixed number of bytes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_allocator_gives_most_of_a_crowds_memory_back() {
     serve_beside_a_crowd(Cluster::options(), |taken| taken / 3).await;
@@ -54,8 +54,9 @@ fn status_bytes(cluster: &Cluster, node: u64, name: &str) -> u64 {
     line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() * 1024
 }
 
-/// `kept_bytes_max` maps the memory that the crowd took to the memory that may remain. Each call starts a new cluster,
-/// because a second crowd would reuse the memory that the first left behind.
+/// Serves a normal client while hostile clients are connected. Given the memory that the hostile clients took,
+/// `kept_bytes_max` returns how much may remain in use afterwards. Each call starts a new cluster, because a second set
+/// of hostile clients would reuse the memory that the first left behind.
 async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) {
     let cluster = options.start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -107,7 +108,7 @@ async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) 
     .await
     .map(|kept| println!("{kept} of {taken} bytes stay"))
     .unwrap();
-    // Up to nine connections may still have been open at the last check.
+    // Poll, because the previous check passes while up to nine connections are still open.
     eventually("all connections without a request time out", WAIT_LIMIT, async || {
         let sample = "quorate_http_connections_cut_total{reason=\"header_read_timeout\"}";
         let timed_out = cluster.metric(node, sample).await.map_err(|error| error.to_string())?;

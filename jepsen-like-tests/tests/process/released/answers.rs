@@ -1,8 +1,9 @@
-//! Compares an answer with the one that a released build gave.
+//! Compares an API response with the one that a released build gave to the same request.
 
 use serde_json::{Value, json};
 
-/// The first recorded value that is missing or different now. New fields are allowed, and a lock may have less time left.
+/// Describes the first value of the recorded response `said` that is missing or different in the response `now`. New
+/// fields are allowed, and a lock may have less time left.
 pub(super) fn lost(said: &Value, now: &Value, at: &str) -> Option<String> {
     match (said, now) {
         (Value::Object(said), Value::Object(_)) => said.iter().find_map(|(name, said)| match name.as_str() {

@@ -1,5 +1,6 @@
-//! Data directories and backups of a released build open whole: every node gives the answers that were recorded with
-//! them (`want.json`), and the recorded tokens and positions still work.
+//! Checks that this build opens the data directories and backups of a released build without loss. Every node must give
+//! the responses that were recorded with the data (`want.json`), and the recorded tokens and feed positions must still
+//! work.
 
 use std::path::Path;
 
@@ -17,7 +18,8 @@ use super::{FORMAT_1, FORMAT_2, Release, Unpacked, by, golden, provided};
 use crate::storage::backup::new_cluster_folder;
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
-/// A hundred years, so that the recorded position stays in the journal.
+/// Flags that keep the journal of changes for a hundred years, so that a feed can still resume from the recorded
+/// position.
 const KEEP_JOURNAL: [&str; 2] = ["--journal-age-max-s", "3153600000"];
 
 #[tokio::test]
@@ -68,7 +70,7 @@ async fn opens_whole(release: Release, from: &Path) {
     }
     cluster.verify().await.unwrap();
 
-    // Writes come last, because they change the answers.
+    // Write only after all reads, because writes would make the responses differ from the recorded ones.
     for id in cluster.ids() {
         let say = Call::post(messages("lobby"), &json!({ "text": "signed in" }));
         let sent = cluster.expect(id, by(recorded.text("session"), say), 201).await;
@@ -103,7 +105,8 @@ async fn restores(release: Release, from: &Path) {
             question.after_restore().check(&cluster, id).await;
         }
         recorded.check_files(&cluster, id).await;
-        // A restore ends all sessions, and begins a new journal.
+        // A restore ends all sessions and begins a new journal of changes. So the recorded session token and feed
+        // position must be refused.
         let me = by(recorded.text("session"), Call::get("/v1/me"));
         cluster.expect(id, me, 401).await.unwrap();
         cluster.expect(id, sync(recorded.text("position")), 410).await.unwrap();
@@ -113,7 +116,8 @@ async fn restores(release: Release, from: &Path) {
     cluster.verify().await.unwrap();
 }
 
-/// Without `--outgoing-allow`, so that the nodes call none of the recorded hooks and devices.
+/// Starts a cluster on the recorded data. It omits `--outgoing-allow`, so that the nodes send no requests to the hooks
+/// and push devices in that data.
 async fn start(data: &Path) -> Cluster {
     let options = Cluster::options().data(data).serve_args(&KEEP_JOURNAL);
     options.start().await.unwrap()
@@ -146,7 +150,8 @@ impl Recorded {
         text.unwrap_or_else(|| panic!("want.json has no {name}"))
     }
 
-    /// `want` is a list of `[user, path, answer]`, or root's answers by path.
+    /// Returns the recorded requests with their responses. The field `want` is either a list of `[user, path,
+    /// response]`, or an object that maps each path to the response that root got.
     fn questions(&self) -> Vec<Question> {
         let listed: Vec<(Option<String>, String, Value)> = match &self.0["want"] {
             Value::Object(answers) => {
@@ -175,7 +180,7 @@ impl Recorded {
         }
     }
 
-    /// The feed goes on from the recorded position, with all messages since then in their order.
+    /// Checks that the feed resumes from the recorded position, and delivers all later messages in order.
     async fn check_feed(&self, cluster: &Cluster, id: u64) {
         let (mut position, mut found) = (self.text("position").to_owned(), Vec::new());
         loop {
@@ -194,9 +199,9 @@ impl Recorded {
         assert_eq!(found, missed, "node {id}");
     }
 
-    /// A send that is repeated under its idempotency key gets the recorded answer.
+    /// Checks that a send that is repeated with its recorded idempotency key gets the recorded response.
     async fn check_key(&self, cluster: &Cluster, id: u64) {
-        // The same bytes as when it was recorded.
+        // The body must have the same bytes as the recorded request.
         let body = br#"{"text": "with a key"}"#.to_vec();
         let keyed = Call::new(Method::POST, messages("lobby")).raw("application/json", body);
         let again = cluster.expect(id, keyed.as_user("ada").key("key-1"), 201).await;
@@ -223,9 +228,9 @@ impl Recorded {
     }
 }
 
-/// A `GET`, and what the released build answered.
+/// A `GET` request, and the response that the released build gave.
 struct Question {
-    /// None: root.
+    /// The user who makes the request, or `None` for root.
     user: Option<String>,
     path: String,
     status: u16,
@@ -251,7 +256,7 @@ impl Question {
         assert_eq!(difference, None, "node {id}, asked by {:?}", self.user);
     }
 
-    /// Allows for what a restore changes on purpose (docs/operations/backup.md).
+    /// Adjusts the expected response for the things that a restore changes on purpose (docs/operations/backup.md).
     fn after_restore(mut self) -> Self {
         let forget = |value: &mut Value, names: &[&str]| {
             let fields = value.as_object_mut().unwrap();

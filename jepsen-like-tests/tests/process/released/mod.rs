@@ -37,12 +37,13 @@ const FORMAT_2: Release = Release {
     cluster_version: 4,
 };
 
-/// The archives in the repository.
+/// Returns the folder of the data archives that are checked into the repository.
 fn golden() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("released/golden")
 }
 
-/// The folder that `QUORATE_TEST_RELEASED` names. Without one, this says that the running test is skipped.
+/// Returns the folder that `QUORATE_TEST_RELEASED` names. If the variable is not set, prints that the running test is
+/// skipped and returns `None`.
 fn provided() -> Option<PathBuf> {
     let folder = std::env::var_os(RELEASED).map(PathBuf::from);
     if folder.is_none() {
@@ -58,7 +59,7 @@ fn provided() -> Option<PathBuf> {
 struct Unpacked(TempDir);
 
 impl Unpacked {
-    /// The folder then has `data`.
+    /// Unpacks the release's data archive into the subfolder `data` of a new temporary folder.
     fn data(release: Release, from: &Path) -> Self {
         Self::with(
             r#"tar -xJf "$1""#,
@@ -66,7 +67,7 @@ impl Unpacked {
         )
     }
 
-    /// The folder then has `quorate`.
+    /// Unpacks the release's binary as the file `quorate` in a new temporary folder.
     fn binary(release: Release, from: &Path) -> Self {
         let script = r#"xz -dc "$1" >quorate; chmod +x quorate; ./quorate --version >/dev/null"#;
         Self::with(script, &from.join(format!("quorate-{}.xz", release.commit)))

@@ -1,4 +1,4 @@
-//! Load that uses sessions, locks and edits, and remembers what was acknowledged.
+//! Test clients that use sessions, locks and edits, and remember which of their writes were acknowledged.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -12,21 +12,23 @@ use serde_json::{Value, json};
 use super::by;
 use crate::chat::edits::send_until_status;
 
-/// A user who signs in, takes a lock, writes and edits under it, and gives it back, again and again.
+/// A simulated user. In each round it signs in, acquires a lock, sends and edits a message while holding the lock, and
+/// releases the lock.
 pub(super) struct Regular<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) number: u64,
-    /// Of all regulars.
+    /// The number of rounds completed by all simulated users together.
     pub(super) rounds: &'a AtomicU64,
 }
 
-/// What was acknowledged to a [`Regular`].
+/// The results of the requests that the cluster acknowledged to one simulated user ([`Regular`]).
 pub(super) struct Acknowledged {
     user: String,
     sessions: Vec<String>,
-    /// Each message by its path, and its text.
+    /// The URL path and the text of each message.
     texts: Vec<(String, String)>,
-    /// Each greater than the one before.
+    /// The fencing tokens of the lock, in the order in which they were granted. Each must be greater than the one
+    /// before.
     tokens: Vec<u64>,
 }
 
@@ -35,7 +37,8 @@ impl Regular<'_> {
         let user = format!("regular-{}", self.number);
         let lock = format!("/v1/locks/{user}");
         let account = json!({ "user": user, "password": "pw" });
-        // All of them ask as root, whose keys are one set.
+        // All simulated users create their accounts as root, and idempotency keys are scoped by caller. So the key must
+        // include the user's number.
         let key = format!("account-{}", self.number);
         self.done(&Call::post("/v1/users", &account).key(&key), 201).await;
         let mut acknowledged = Acknowledged {
@@ -90,7 +93,8 @@ impl Regular<'_> {
 }
 
 impl Acknowledged {
-    /// All of it is there, on every node.
+    /// Checks that every node has all acknowledged messages and sessions and the lock's last token, and that the tokens
+    /// increased.
     pub(super) async fn check(&self, cluster: &Cluster) -> Result<()> {
         ensure!(
             self.tokens.is_sorted_by(|a, b| a < b),

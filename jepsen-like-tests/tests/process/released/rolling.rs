@@ -17,7 +17,7 @@ use super::{FORMAT_1, FORMAT_2, Release, Unpacked, golden, provided};
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const REGULARS: u64 = 2;
-/// Sends that must be acknowledged after each step.
+/// The number of sends that must be acknowledged after each step of a test, such as the upgrade of one node.
 const SENDS: u64 = 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -58,7 +58,8 @@ async fn a_node_that_is_killed_while_it_converts_a_log_of_format_1_loses_nothing
     .await;
 }
 
-/// Replaces one node after the other. One of them has led as a new node and goes back to the released build first.
+/// Upgrades the nodes one after the other. Before that, one node is upgraded, becomes the leader, and is downgraded to
+/// the released build again.
 async fn upgrade(nodes: &mut Mixed<'_>) {
     let cluster = &nodes.loaded.cluster;
     let leader = cluster.leader().await.unwrap();
@@ -73,7 +74,8 @@ async fn upgrade(nodes: &mut Mixed<'_>) {
     nodes.loaded.goes_on().await;
 }
 
-/// The node that is killed is the only one of its build, so its successor must be of the other build.
+/// Moves leadership between the two builds in both directions, by hand-over and by killing the leader. When the killed
+/// leader is the only node of its build, its successor must run the other build.
 async fn change_leaders(nodes: &mut Mixed<'_>) {
     nodes.hand_over(3).await;
     nodes.replace(1, Build::New).await;
@@ -85,12 +87,13 @@ async fn change_leaders(nodes: &mut Mixed<'_>) {
     nodes.hand_over(3).await; // From new to old.
     nodes.kill_leader(3).await; // From old to new.
 
-    // One node of each build is left, so the successor needs the vote of the other build.
+    // After this kill, one node of each build is left. So the new leader needs the vote of a node of the other build.
     nodes.hand_over(2).await;
     nodes.kill_leader(2).await;
 }
 
-/// Kills a node when it has begun to convert its log, and again when the new log has taken the place of the old one.
+/// Kills a node twice while it converts its Raft log to the new format: when the conversion has begun, and when the new
+/// log has replaced the old one.
 async fn convert_under_kills(cluster: &Cluster, id: u64) {
     let log = cluster.node(id).data().join("log");
     let has = |name: &str| log.join(name).exists();
@@ -99,7 +102,7 @@ async fn convert_under_kills(cluster: &Cluster, id: u64) {
     for sign in ["converting", "segments"] {
         cluster.restart(id).unwrap();
         let started = Instant::now();
-        // A conversion takes milliseconds, so this looks without a pause.
+        // Poll without sleeping, because a conversion takes only milliseconds.
         while !has(sign) && !has("segments") {
             assert!(started.elapsed() < WAIT_LIMIT, "node {id} does not convert its log");
             tokio::task::yield_now().await;
@@ -165,12 +168,13 @@ async fn under_load(cluster: Cluster, steps: impl AsyncFnOnce(&Loaded)) {
 struct Loaded {
     cluster: Arc<Cluster>,
     chat: Arc<Chat>,
-    /// Of all regulars.
+    /// The number of rounds completed by all `Regular` clients together.
     rounds: AtomicU64,
 }
 
 impl Loaded {
-    /// Waits until both kinds of clients have made progress, and compares the states of the nodes.
+    /// Waits until both the chat clients and the `Regular` clients have made progress, and then compares the states of
+    /// the nodes.
     async fn goes_on(&self) {
         let goal = self.rounds.load(Ordering::Relaxed) + REGULARS;
         self.chat.wait_acknowledged(SENDS, WAIT_LIMIT).await.unwrap();
@@ -189,7 +193,8 @@ enum Build {
     New,
 }
 
-/// Which program a node runs that starts from now on: a link that is looked up at each start.
+/// A symbolic link through which the nodes are started. Changing its target selects the build that a node runs from its
+/// next start.
 struct Program {
     link: PathBuf,
     old: PathBuf,
@@ -207,7 +212,8 @@ impl Program {
     }
 }
 
-/// Nodes of two builds. Each step ends when the clients have made progress again.
+/// A cluster under load in which some nodes run the released build and others run this build. Each operation on it
+/// returns only when the clients have made progress again.
 struct Mixed<'a> {
     loaded: &'a Loaded,
     program: Program,
@@ -230,14 +236,14 @@ impl Mixed<'_> {
     async fn hand_over(&self, to: u64) {
         let cluster = &self.loaded.cluster;
         self.loaded.chat.history.fault("transfer", Some(to));
-        // Asked of a third node where there is one, so that the request is forwarded too.
+        // Send the request to a node that is neither the leader nor the target, so that forwarding is tested too.
         let leader = cluster.leader().await.unwrap();
         let via = cluster.others(leader).into_iter().find(|id| *id != to).unwrap();
         assert_eq!(cluster.transfer(via, Some(to)).await.unwrap(), to);
         self.loaded.goes_on().await;
     }
 
-    /// kill -9. The other two nodes must serve before the killed one comes back.
+    /// Kills the leader with SIGKILL and restarts it. The other two nodes must serve clients before the restart.
     async fn kill_leader(&self, id: u64) {
         let Loaded { cluster, chat, .. } = self.loaded;
         chat.history.fault("kill", Some(id));

@@ -37,7 +37,8 @@ async fn a_leader_whose_clock_jumps_stamps_the_time_of_the_others() {
         .unwrap();
         send().await;
     }
-    // The last known clock of a node that is down still counts towards the majority.
+    // The cluster's time is the time on which most nodes agree. The last known clock of a node that is down still
+    // counts towards that majority.
     cluster.kill(cluster.others(leader)[0]).await.unwrap();
     send().await;
     eventually("the node warns of its clock", WAIT_LIMIT, async || {

@@ -68,7 +68,7 @@ async fn copies_of_a_write_are_applied_once() {
     assert!(all.copies > 3 * all.writes, "{all:?}");
     assert!(all.replayed > all.writes, "{all:?}");
     assert!(all.unknown > 0, "no copy has met a dead leader: {all:?}");
-    // Every write that changes something takes one revision, however often it was sent.
+    // Every write that changes something raises the store's revision by exactly one, however often it was sent.
     let after = revision(&cluster).await.unwrap();
     assert_eq!(after - before, all.changes, "{all:?}");
     cluster.wait_all_ready().await.unwrap();
@@ -261,7 +261,8 @@ impl Client {
             bodies.iter().all(|body| *body == bodies[0]),
             "the copies of {what} differ: {shown:#?}"
         );
-        // `fresh` is 0 if the response to the applied copy was lost.
+        // `fresh` counts the responses that are not replays. It is 0 if the response to the copy that was applied got
+        // lost.
         ensure!(fresh <= 1, "{what} was applied {fresh} times: {shown:#?}");
         self.tally.writes += 1;
         self.tally.copies += count;

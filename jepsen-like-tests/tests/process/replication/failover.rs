@@ -13,7 +13,7 @@ use quorate_torture::wait::eventually;
 use crate::WAIT_LIMIT;
 
 const RESETS: u32 = 200;
-/// The time between two resets, long enough for the nodes to reconnect.
+/// The time between two resets of the connections between nodes, long enough for the nodes to reconnect.
 const RESET_EVERY: Duration = Duration::from_millis(10);
 
 /// Starts a cluster whose election time-out is longer than a test.

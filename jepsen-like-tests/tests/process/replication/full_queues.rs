@@ -17,8 +17,8 @@ const COMMANDS: usize = 24;
 const TEXTS: usize = 62;
 const TEXT_BYTES: usize = 60 << 10;
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// Long election time-outs. A leader that knows it has lost its quorum accepts no writes, so it must not find out
-/// before it has read the first batch.
+/// Flags for long election time-outs. A leader that knows it has lost its quorum accepts no writes. The long time-outs
+/// keep it from noticing that before it has read the test's first batch of messages.
 const LONG_ELECTION_TIMEOUTS: [&str; 4] = [
     "--election-timeout-min-ms",
     "5000",

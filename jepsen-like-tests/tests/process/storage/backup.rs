@@ -101,7 +101,8 @@ async fn assert_waits_for_peers_until_sigterm(cluster: &Cluster, dir: &Path) {
     .unwrap();
     node.signal(Signal::SIGTERM).unwrap();
     let ended = node.wait_exit(WAIT_LIMIT).await.unwrap();
-    // The node must handle the signal, because the default action does not apply to process 1 of a container.
+    // The node must handle SIGTERM itself. As process 1 of a container, it would not be terminated by the signal's
+    // default action.
     assert_eq!(ended.code(), Some(0), "{ended}: {}", node.log_since(0));
 }
 

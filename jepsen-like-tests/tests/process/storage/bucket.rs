@@ -52,7 +52,7 @@ type Rule = Box<dyn Fn(&str, &str, &HeaderMap) -> Handling + Send>;
 struct Store {
     url: String,
     root: PathBuf,
-    /// One permit for each piece that may still be stored. An upload waits if no permit is left.
+    /// One permit for each piece of a backup that the server may still store. An upload waits if no permit is left.
     pieces: Arc<Semaphore>,
     rule: Arc<Mutex<Rule>>,
 }

@@ -28,8 +28,8 @@ const ARCHIVE_BYTES: u64 = 3 << 20;
 const SEGMENTS: &str = "log/segments/*.log";
 /// The offset at which a RocksDB write-ahead log is damaged. The middle of the file may still be unwritten.
 const WAL_DAMAGE_OFFSET: usize = 20;
-/// The number of log writes to wait for, counted as distinct contents of the mark file. The node marks each write as
-/// synced before it begins the next, and few writes are without entries.
+/// The number of writes to the Raft log to wait for, counted as distinct contents of the file `log.mark`. The node
+/// records there that a write is synced before it begins the next one, and few writes contain no entries.
 const WRITES: usize = 6;
 
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -220,7 +220,7 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
         }
     }
 
-    // One room, into a cluster that has never seen its files.
+    // Restore one room into a cluster that has never seen the room's files.
     let other = start().await;
     quorate(&other, &["backup", "restore", path_str(&place), "--room", "tea"], 0).await;
     let page = other.expect(2, Call::get(messages("tea")), 200).await.unwrap();

@@ -34,7 +34,8 @@ pub(super) struct Encryption {
 impl Key {
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("--key-file: {why}")))?;
-        // The error suggests no command that writes a key file, because that could overwrite the only copy of this key.
+        // The error message must not suggest a command that writes a key file, because running it could overwrite the
+        // only copy of this key.
         Self::parse(&bytes).map_err(|why| {
             Failure::Usage(format!(
                 "{} does not contain a key of 64 hexadecimal digits: {why}. Keep this file if backups were made \

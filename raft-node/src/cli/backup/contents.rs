@@ -35,7 +35,7 @@ impl FileCounts {
 #[derive(Clone, Copy)]
 pub(super) enum ExtractTo<'a> {
     Nowhere,
-    /// A node's file directory. Files from an earlier attempt are kept.
+    /// The directory in which a node stores uploaded files. Files from an earlier attempt are kept.
     Node(&'a FileDir),
     /// A folder of plain files, named by their digests.
     Plain(&'a Path),

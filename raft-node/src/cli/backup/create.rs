@@ -32,15 +32,17 @@ pub(crate) struct Create {
     /// Keep running, and make a backup at this interval, such as 15m, 1h or 7d
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     every: Option<Duration>,
-    /// The interval at which cron or another timer runs this command, such as 1d. The nodes then report the time of the
-    /// last backup in their metrics, so that an alert can fire if backups stop. Not needed with --every
+    /// Tell the cluster that cron or another timer runs this command at this interval, such as 1d. The nodes then
+    /// report the time of the last backup in their metrics, so that an alert can fire if backups stop. Not needed with
+    /// --every
     #[arg(long, value_name = "TIME", value_parser = parse_interval, conflicts_with = "every")]
     scheduled: Option<Duration>,
     /// Keep the newest N complete backups of this cluster, and remove older ones once the new backup is complete. Exits
     /// with 1 if a backup cannot be read or removed
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
-    /// Back up one node's data even if the cluster has no majority. The newest writes may be missing
+    /// Back up one node's data even if a majority of the nodes is unavailable. The newest writes may be missing from
+    /// the backup
     #[arg(long)]
     local: bool,
 }
@@ -355,7 +357,8 @@ mod tests {
         }
     }
 
-    /// Otherwise one `create` could remove the pieces that another is still copying.
+    /// An unfinished backup stays unless its node has discarded it. Otherwise one `backup create` command could remove
+    /// the pieces that another is still copying.
     #[tokio::test]
     async fn an_unfinished_backup_is_removed_only_if_its_node_discarded_it() {
         for (status, code, stays) in [(403, "forbidden", true), (404, "not_found", false)] {

@@ -149,7 +149,8 @@ impl<'a> Folder<'a> {
         self.manifest.pieces.len() as u64
     }
 
-    /// Returns the number of pieces that contain part of the state, as opposed to only uploaded files.
+    /// Returns the number of pieces that contain part of the state database. The remaining pieces contain only uploaded
+    /// files.
     pub(super) fn state_pieces(&self) -> Result<u64, Failure> {
         let Manifest { bytes, piece_bytes, .. } = self.manifest;
         let state_bytes = self.manifest.state_bytes();

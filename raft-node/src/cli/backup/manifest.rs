@@ -49,7 +49,8 @@ impl Manifest {
         }
     }
 
-    /// Returns the epoch and the revision of the backup, which show how much of the cluster's history it contains.
+    /// Returns the backup's epoch, which rises with each restore, and its revision, which counts the changes. Together
+    /// they show how much of the cluster's history the backup contains.
     pub(super) fn epoch_and_revision(&self) -> Option<(u32, u64)> {
         let position: Position = self.position.parse().ok()?;
         Some((position.epoch.0, position.revision.0))

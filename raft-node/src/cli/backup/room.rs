@@ -72,7 +72,8 @@ pub(super) async fn restore(
         }
         target.create_room(&old.room).await?;
         let left_out = target.add_members(&old.members).await?;
-        // The import prints its summary last. Finish the room even if printing fails.
+        // Printing the summary is the import's last step, so all messages are imported if only that fails. Finish
+        // restoring the room in that case too.
         let printed = match import::jsonl(client, &lines, target.name, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),

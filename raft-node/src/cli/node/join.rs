@@ -32,7 +32,7 @@ pub(super) struct Join {
     /// Address at which the other nodes reach the new node
     #[arg(long, value_name = "HOST:PORT", value_parser = peer_addr)]
     peer_addr: String,
-    /// Exit as soon as the change has started, without waiting for the new node to become a voter
+    /// Exit as soon as the change has started, without waiting for the new node to catch up and become a voting member
     #[arg(long)]
     no_wait: bool,
 }
@@ -99,8 +99,8 @@ pub(super) async fn wait(
             Some(change) => Ok(change),
             None => client_with_deadline(client, deadline).add_node(node).await,
         };
-        // `begun` is whether a leader has confirmed the change. `late` is the failure to return if there is no time
-        // left for another poll.
+        // `begun` says whether a leader has confirmed that the membership change started. `late` is the error to return
+        // if there is no time left for another poll.
         let (begun, late) = match heard {
             Ok(change) => {
                 let words = describe_change(&change);

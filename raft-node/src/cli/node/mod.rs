@@ -32,9 +32,9 @@ The id of a removed node can never be used again. All node commands are safe to 
 pub(crate) enum Node {
     /// List the nodes with their role, state and replication progress
     List,
-    /// Add a node, and wait until it has caught up and is a voter
+    /// Add a node, and wait until it has caught up and is a voting member
     Add(add::Add),
-    /// Replace a node, which may be down, with a new one, and wait until the new node is a voter
+    /// Replace a node, which may be down, with a new one, and wait until the new node is a voting member
     Replace(replace::Replace),
     /// Remove a node from the cluster
     Remove(remove::Remove),

@@ -17,7 +17,8 @@ Use this before maintenance on the leader's machine, for example. The command ex
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Transfer {
-    /// Id of the voter that should become the leader [default: the most up-to-date voter]
+    /// Id of the node that should become the leader; it must be a voting member [default: the most up-to-date voting
+    /// member]
     #[arg(long, value_name = "ID", value_parser = parse_id)]
     to: Option<u64>,
 }

@@ -45,8 +45,8 @@ impl Prober {
         match probe {
             Probe::Met(_) => (self.pause, self.timeout) = (PAUSE_MIN, self.timeout_min),
             Probe::Silent => self.timeout = (self.timeout * 2).min(DIAL_TIMEOUT),
-            // Do not shorten the time-out. If the connection was refused slowly, the next refusal will be just as slow.
-            // A probe that timed out before it would clear the evidence that the leader is gone.
+            // Do not shorten the time-out, because a slow refusal of the connection will be just as slow next time. If
+            // the next probe timed out before the refusal arrived, it would clear the evidence that the leader is gone.
             Probe::Refused | Probe::Unclear => {}
         }
         probe

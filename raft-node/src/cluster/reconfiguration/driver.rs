@@ -77,7 +77,7 @@ impl<S: StateStore> NodeCore<S> {
             let last = metrics.last_log_index.unwrap_or(0);
             matched.is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
         };
-        // The new voter must have all files, so that no file has fewer copies after the change.
+        // The new voter must have all uploaded files, so that no file has fewer copies after the change.
         if !caught_up || !self.have_all_files(&[id].into()).await {
             return;
         }

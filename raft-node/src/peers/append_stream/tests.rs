@@ -157,7 +157,8 @@ impl Fixture {
         }
     }
 
-    /// Starts a stream in which entries 1 and 2 were sent so close together that the next commit will be held.
+    /// Starts a stream and sends entries 1 and 2 in quick succession, so that the stream holds back the next append
+    /// that only announces a commit.
     async fn with_holding_enabled() -> Self {
         let mut bench = Self::new();
         bench.run();
@@ -221,7 +222,8 @@ async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
     assert_eq!(bench.peer.received(), Some((6, 6, 5)));
 }
 
-/// openraft would also count the reply for the commit-only appends that were created after its request.
+/// A reply must be paired with the send time of the request that it answers. openraft on its own would also count it as
+/// a reply to later appends that only announce a commit.
 #[tokio::test(start_paused = true)]
 async fn a_reply_carries_the_send_time_of_its_own_request() {
     let mut bench = Fixture::with_holding_enabled().await;
@@ -275,7 +277,8 @@ async fn an_unrelated_append_does_not_supersede_a_held_commit() {
     }
 }
 
-/// Such an append probes where the logs diverge, or restarts a stream. Either way, openraft waits for its reply.
+/// An empty append that does not follow the last entry sent either probes where the logs diverge or restarts a stream.
+/// openraft waits for its reply, so it must not be held back.
 #[tokio::test(start_paused = true)]
 async fn a_probing_append_is_not_held() {
     let mut bench = Fixture::with_holding_enabled().await;

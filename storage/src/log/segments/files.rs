@@ -235,7 +235,8 @@ mod tests {
             file.write_all_at(&[number as u8], 0).unwrap();
         }
         files.spares.add([1, 2]);
-        // The fifth file was prepared before a spare was available.
+        // The file for segment 5 was prepared before any purged file was available for reuse. So segment 6 is the first
+        // to reuse one.
         files.take(5).unwrap();
         let file = files.take(6).unwrap();
         let mut byte = [0];

@@ -126,7 +126,7 @@ impl Segments {
         (segments, log.recovered)
     }
 
-    /// Deletes spare files if the disk is filling up.
+    /// Deletes the files of purged segments that were kept for reuse, if the disk is filling up.
     pub(super) fn reclaim(&self) {
         self.spares.trim();
     }

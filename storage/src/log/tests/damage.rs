@@ -147,7 +147,7 @@ fn a_flipped_bit_below_the_mark_is_a_loss() {
 #[test]
 fn a_lost_vote_is_a_loss() {
     let dir = closed_log();
-    // The vote is written last, and cut off with the last bytes.
+    // The vote is the last write, so cutting the last byte off the write-ahead log loses it.
     let log = open(dir.path()).unwrap();
     wait(|done| log.save_vote(vote(4), done)).unwrap();
     drop(log);
@@ -204,7 +204,8 @@ fn a_truncation_lowers_the_mark_legitimately() {
     assert_eq!(open(dir.path()).unwrap().state().last, Some(id(3, 4)));
 }
 
-/// The mark is lowered before the truncation. A crash between the two must not be reported as data loss.
+/// A truncation first lowers the mark (the record of how far the log is synced) and then changes the log. A crash
+/// between the two must not be reported as data loss.
 #[test]
 fn a_crash_between_mark_and_truncation_is_no_loss() {
     let dir = closed_log();

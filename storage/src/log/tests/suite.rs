@@ -134,7 +134,7 @@ pub(crate) fn open_format_1(dir: &Path) -> Result<DiskLog, OpenError> {
     DiskLog::open(&dir.join("log"), small_format_1(), no_failure())
 }
 
-// Scenarios for all stores.
+// The scenarios from here on run against every log store.
 
 fn an_empty_log_is_empty(log: impl LogStore) {
     assert_eq!(log.state(), LogState::default());
@@ -291,7 +291,7 @@ fn a_log_can_be_kept_to_an_age(log: impl LogStore) {
     assert_eq!(log.index_older_than(Duration::ZERO), None);
     append(&log, records(1, 0..5)).unwrap();
     assert_eq!(log.index_older_than(Duration::from_secs(3600)), None);
-    // True as soon as the clock has moved.
+    // The entries count as older than zero as soon as the clock has advanced.
     while log.index_older_than(Duration::ZERO) != Some(4) {
         std::thread::yield_now();
     }
@@ -491,7 +491,7 @@ impl LogPair {
     }
 
     fn reopen(&mut self, cleanly: bool) {
-        // `committed` is only certain to be on disk after a later change.
+        // The committed log id is only certain to be on disk after a later change, so make one.
         append(&self.disk, vec![]).unwrap();
         wait(|done| self.disk.save_vote(vote(self.term), done)).unwrap();
         wait(|done| self.memory.save_vote(vote(self.term), done)).unwrap();
@@ -534,7 +534,7 @@ proptest! {
     }
 }
 
-// Crashes of the memory log.
+// The tests from here on simulate crashes of the in-memory log.
 
 #[test]
 fn a_crash_of_the_memory_log_forgets_what_was_not_flushed() {

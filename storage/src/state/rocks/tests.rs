@@ -151,7 +151,8 @@ fn paced_compactions_keep_every_row() {
     assert!(options.contains("periodic_compaction_seconds=0"), "{options}");
 }
 
-/// Apply has its own cache, so its reads must not evict the rows that readers need.
+/// The code that applies log entries has its own cache and uses `read_once`. Its reads must not evict the cached rows
+/// that other readers need.
 #[test]
 fn only_ordinary_reads_fill_the_row_cache() {
     let dir = tempfile::tempdir().unwrap();

@@ -2,8 +2,8 @@
 //!
 //! - The node that receives a sign-in verifies the password, and proposes the session together with the hash that it
 //!   checked. If the password has changed in between, the sign-in is refused.
-//! - A session lasts for its ttl on the replicated clock. An expired token is refused even before a sweep removes it
-//!   (see `Reader::who`).
+//! - A session lasts for its ttl on the replicated clock. An expired token is refused even before the periodic cleanup
+//!   removes it (see `Reader::authenticate`).
 //! - Deleting a user ends all of their sessions. A password change ends all except the one that made the change, which
 //!   signs out anyone who knew the old password.
 //! - Every session ends through `end`, which removes its rows and wakes its watchers, such as open streams.
@@ -199,7 +199,7 @@ impl TypedQuery for ListSessions {
             })
         });
         let mut sessions: Vec<Session> = sessions.collect::<Result<_, Fatal>>()?;
-        // Hide sessions that have expired but have not been swept yet.
+        // Hide sessions that have expired but whose rows have not been deleted yet.
         sessions.retain(|session| session.expires_ms > system.elapsed_ms);
         Ok(sessions)
     }
@@ -335,7 +335,7 @@ fn sessions_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<V
     decoded.collect()
 }
 
-/// Ends a session: deletes its rows and devices, and wakes its watchers.
+/// Ends a session: deletes its rows and the push devices that it registered, and wakes its watchers.
 fn end<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision, token: TokenHash) -> Result<(), Stop> {
     let session: SessionRow = context.read().require(at::Session { token })?;
     timers::unset(context, session.expires_ms, Expiring::Session(user, began));

@@ -37,7 +37,7 @@ pub struct DataKey {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DataRow {
-    /// Canonical JSON.
+    /// The value as JSON text in canonical form: keys sorted, no white space.
     value: String,
 }
 

@@ -569,7 +569,7 @@ fn memberships<V: View>(
     for (key, value) in index {
         let at::UserRoom { room: name, .. } = RowKey::decode(&key)?;
         let UserRoomRow { room } = UserRoomRow::from_bytes(&value).map_err(Fatal::from)?;
-        // A very large room that was deleted may have left this row behind.
+        // Check that the room still exists. Deleting a very large room may leave its row in the user's index of rooms.
         if let Some(found) = context.read().room_named(name)?.filter(|found| found.room == room) {
             rooms.push((name.to_owned(), found));
         }

@@ -16,7 +16,8 @@ const PLAIN_DIGITS_MAX: usize = 18;
 /// Released builds stored that result, so this module must do the same.
 const EMBEDDING_KEY: &str = r#""$serde_json::private::RawValue""#;
 /// The maximum nesting of `EMBEDDING_KEY` objects in a request. Each level costs a copy of the text and more stack.
-/// Apply has no limit, because it must agree with released builds on everything that they have put into the log.
+/// There is no limit when a log entry is applied, because this build must accept everything that released builds have
+/// put into the log.
 const EMBEDDINGS_MAX: usize = 2;
 /// The maximum length of an invalid text for which `serde_json` supplies the error message. The length is limited
 /// because `serde_json` builds a tree of the text to produce the message.

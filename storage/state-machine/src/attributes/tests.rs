@@ -133,7 +133,7 @@ fn apply_reads_embedding_key_at_any_depth_but_requests_cannot_store_it() {
     assert!(Command::canonical_json(r#"{"a":"$serde_json::private::RawValue"}"#, 1000).is_ok());
 }
 
-/// This matters because a failed merge in apply would stop every node.
+/// The patch must succeed, because a merge that fails while a log entry is applied would stop every node.
 #[test]
 fn attributes_starting_with_embedding_key_can_be_patched() {
     let stored = merge(Some(r#"{"!":1,"$serde_json::private::RawValue":2}"#), r#"{"!":null}"#).unwrap();

@@ -230,7 +230,8 @@ pub(crate) fn save<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &Q
     notify_changed(context, queue);
 }
 
-/// Stores the queue's window and wakes the consumers that wait for deliveries. This takes no revision.
+/// Stores the queue's window (its cursor and unacknowledged changes), and wakes the consumers that wait for deliveries.
+/// This does not increase the store's revision.
 fn save_window<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow, window: &WindowRow) {
     context.put_invisible(at::Window { queue: row.id }, window);
     context.wake(Topic::queue(queue));
@@ -287,8 +288,8 @@ fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) 
     context.delete_if_any(&KeyGroup::of::<at::Dead>(row.id))
 }
 
-/// Prepares the queues for a new epoch after a restore. Ends all leases and pauses all hooks, so that a test copy of
-/// the store does not call real receivers.
+/// Prepares the queues for use after a restore from a backup. Ends all leases and pauses all hooks, so that a test copy
+/// of the store does not call real receivers.
 pub(crate) fn begin_new_epoch<V: View>(state: &mut Overlay<V>, space: SpaceId) -> Result<(), Fatal> {
     for kind in [QueueKind::Group, QueueKind::Hook] {
         for (queue, mut row) in all(&Reader { view: &*state, space }, kind)? {

@@ -230,7 +230,8 @@ pub(crate) fn has_leader_token<V: View + ?Sized>(
     Ok(!leader.candidate.ttl.is_expired(now_ms))
 }
 
-/// Removes an expired candidate. The same sweep may already have removed it together with another candidate.
+/// Removes an expired candidate. The candidate may already be gone, because the same cleanup command may have removed
+/// it together with another one.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, key: at::Candidate) -> Result<(), Stop> {
     let Some(candidate) = context.read().row(key)? else {
         return Ok(());

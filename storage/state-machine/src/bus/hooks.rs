@@ -118,7 +118,8 @@ impl Rules for PutHook {
             id: context.rev,
             rev: context.rev,
             filter: self.wanted.filter(&read)?,
-            // Leases never expire. The leader holds its deliveries until it settles them or another leader takes over.
+            // A hook's deliveries never time out. The leader holds them until it acknowledges or fails them, or until
+            // another leader takes over.
             visibility_ms: u64::MAX,
             attempts_max: FAILURES_MAX,
             hook: Some(Hook {

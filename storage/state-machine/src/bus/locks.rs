@@ -261,8 +261,8 @@ pub(crate) fn matches_revision<V: View>(
 /// Handles a lock's timer. A held lock passes to the next waiter, and a free lock is deleted.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Result<(), Stop> {
     let mut row = must_lock(context, id)?;
-    // Do nothing if the timer has been postponed. That happens when the same expiry sweep has already removed a shared
-    // holder of this lock.
+    // Do nothing if the timer has been postponed. That happens when the same `Tick` command has already removed an
+    // expired shared holder of this lock.
     if row.timer_ms > context.now_ms() {
         return Ok(());
     }

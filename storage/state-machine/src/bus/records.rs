@@ -38,7 +38,7 @@ pub const TTL_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1000;
 pub struct Record {
     pub collection: String,
     pub key: String,
-    /// Canonical JSON.
+    /// The value as JSON text in canonical form: keys sorted, no white space.
     pub value: String,
     pub rev: Revision,
     pub ttl: Option<Ttl>,

@@ -147,8 +147,8 @@ impl Rules for Transact {
         context.caller.check_bus()?;
         context.check_conditions(None)?;
         context.drop_conditions();
-        // Store the clock. Otherwise a later read could use an earlier time, and see an item as live that a condition
-        // found expired.
+        // Store the replicated clock even if the transaction changes nothing. Otherwise a later read could use an
+        // earlier time, and see an item as live that a condition found expired.
         context.persist_clock();
         let mut succeeded = true;
         for condition in &self.conditions {
@@ -237,7 +237,7 @@ impl Condition {
     }
 }
 
-/// Runs one operation, and ends its revision.
+/// Runs one operation, and ends the current revision so that the next operation gets its own.
 fn run<V: View>(context: &mut Context<'_, V>, operation: Command) -> Result<(Response, Option<StoredResult>), Stop> {
     // An earlier operation may have given the caller another name or role.
     if !context.caller.is_root() {

@@ -163,7 +163,7 @@ impl Idempotent for OpenDirect {
         }
     }
 
-    /// Returns the room in its current state.
+    /// Answers a retry with the room's current state.
     fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<DirectRoom, Stop> {
         let (id, rev, created) = match kept {
             StoredResult::RoomCreated { id, rev, .. } => (id, rev, true),

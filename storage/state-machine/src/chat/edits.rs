@@ -2,7 +2,8 @@
 //!
 //! Conditions such as `If-Match` refer to the message. The room's revision stays the same, because none of the room's
 //! fields change. A send that is conditional on the room therefore does not fail when another user fixes a typo. The
-//! message's seq and its head, which searches use, do not change either.
+//! message's seq does not change either, nor do the fields by which messages are looked up by revision or time
+//! (`MessageHead`).
 
 use bincode::{Decode, Encode};
 
@@ -62,7 +63,7 @@ impl Idempotent for EditMessage {
         StoredResult::MessageEdited { rev: message.rev }
     }
 
-    /// Returns the message in its current state, because the original response is not stored.
+    /// Answers a retry with the message's current state, because the original response is not stored.
     fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Message>, Stop> {
         let StoredResult::MessageEdited { rev } = kept else {
             return Err(Refusal::KeyUsed.into());

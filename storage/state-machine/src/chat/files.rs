@@ -37,7 +37,7 @@ pub const MESSAGE_FILES_MAX: usize = 10;
 pub const UNREFERENCED_TTL_MS: u64 = 24 * 3_600_000;
 /// The maximum number of files per user. Empty files use no quota but still need rows. Further uploads are refused.
 const USER_FILES_MAX: u64 = 1_000_000;
-/// The decoding limit for a message's packed files. It is well above their largest real size.
+/// The size limit for decoding the list of files in a message's row. It is well above the largest real size.
 const PACKED_BYTES_MAX: usize = 64 << 10;
 
 /// A file's random id. Formatted as lower-case hex.

@@ -404,7 +404,7 @@ pub(crate) fn end_membership<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
-    // The member's thread receipts and mentions end with the membership.
+    // Also delete the member's read receipts for threads, and the member's mentions.
     context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;

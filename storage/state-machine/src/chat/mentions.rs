@@ -188,7 +188,8 @@ pub(crate) fn put<V: View>(
     }
 }
 
-/// Like `put`, for an existing message. Also notes in the journal that the users' unread counts have changed.
+/// Like `put`, for an existing message. Also records in the journal of changes that the users' unread counts have
+/// changed.
 pub(crate) fn add_to_existing<V: View>(
     context: &mut Context<'_, V>,
     site: MessageLocation,
@@ -201,7 +202,7 @@ pub(crate) fn add_to_existing<V: View>(
     }
 }
 
-/// Removes all mentions of a message, and notes in the journal that the users' unread counts have changed.
+/// Removes all mentions of a message, and records in the journal of changes that the users' unread counts have changed.
 pub(crate) fn remove_all<V: View>(
     context: &mut Context<'_, V>,
     site: MessageLocation,

@@ -47,16 +47,17 @@ pub struct SendMessages {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct NewMessage {
     pub text: String,
-    /// 1–128 bytes; deduplicates per sender and room.
+    /// An id that the client chooses, of 1–128 bytes. If the same sender has already used it in this room, no second
+    /// message is stored.
     pub client_id: Option<String>,
     /// Defaults to `text`.
     pub kind: Option<String>,
     pub reply_to: Option<Seq>,
     /// A JSON object as text.
     pub attributes: Option<String>,
-    /// For imports, by admins and root only. The sender must be an existing user or `root`.
+    /// The sender of an imported message. Only admins and root may set it. It must be an existing user or `root`.
     pub sender: Option<String>,
-    /// For imports, by admins and root only.
+    /// The original time of an imported message. Only admins and root may set it.
     pub sent_at_ms: Option<u64>,
     /// The root message of the thread, if this is a reply in a thread.
     pub thread: Since<4, Option<Seq>>,

@@ -100,7 +100,8 @@ pub(crate) fn unread<V: View + ?Sized>(
     })
 }
 
-/// Marks the room as read for the sender of a message that counts as unread. `tail` must already include the message.
+/// Marks the room as read for a user who has just sent a message that counts as unread for others. The room's counters
+/// in `tail` must already include that message.
 pub(crate) fn read_by_sender<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,

@@ -448,7 +448,8 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
 /// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
     let RoomNameRow { room, .. } = authorize(context, name, |caller| caller.check_delete())?;
-    // Members beyond this limit keep their index rows. Readers skip them, because the room id is gone.
+    // Clean up at most `MEMBERSHIPS_ENDED_MAX` members. Any further members keep this room in their index of rooms.
+    // Readers skip those index rows, because the room id no longer exists.
     let members = KeyGroup::of::<at::Member>(room).range(context.space);
     let members = context
         .state

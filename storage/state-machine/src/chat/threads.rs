@@ -69,7 +69,7 @@ pub struct LastReplyRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ThreadReadRow {
     pub(crate) seq: Seq,
-    /// The number, within the thread, of the reply at `seq`.
+    /// The ordinal number of the reply `seq` within its thread, starting at 1.
     number: u64,
 }
 

@@ -28,7 +28,8 @@ impl Kind {
     pub const ENVELOPE: Self = Self::new(1, "Envelope");
     pub const PACKED_ENTRY: Self = Self::new(2, "PackedEntry");
     pub const OUTCOME: Self = Self::new(3, "Outcome");
-    /// An [`Self::ENVELOPE`] that may be delayed to share an entry with others.
+    /// An [`Self::ENVELOPE`] whose command may be delayed briefly, so that it can share a log entry with other
+    /// commands.
     pub const PATIENT_ENVELOPE: Self = Self::new(4, "PatientEnvelope");
     // Tags 16..=63 and 128.. are for the rows of the state machine, which `keys` lists. Tags 64..=95 are for storage
     // (log records, vote, applied), and 96..=127 for frames between peers.
@@ -316,7 +317,7 @@ mod tests {
             decode::<Old>(Kind::ENVELOPE, FORM_FIRST, &bytes).is_err(),
             "an old build refuses it"
         );
-        // The next encoded value does not inherit the form.
+        // The format version (form) of one value must not carry over to the next value that is encoded.
         assert_eq!(form(&encode_formed(Kind::ENVELOPE, &new(None))), Some(FORM_FIRST));
     }
 

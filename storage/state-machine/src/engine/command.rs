@@ -103,7 +103,8 @@ impl<'a> PackedEntry<'a> {
 pub struct Envelope {
     pub space: SpaceId,
     pub caller: Caller,
-    /// The `X-Request-Id`, for logs. While the audit is enabled, this is a full [`crate::feeds::audit::Origin`].
+    /// The `X-Request-Id`, for logs. While the audit log is enabled, the receiving node and the client's address are
+    /// appended to it: see [`crate::feeds::audit::Origin`].
     pub request_id: String,
     pub idempotency: Option<Idempotency>,
     pub conditions: Conditions,
@@ -133,11 +134,12 @@ pub fn is_delayable(envelope: &[u8]) -> bool {
     envelope.first() == Some(&Kind::PATIENT_ENVELOPE.tag)
 }
 
-/// The issuer of a command. It is resolved in apply, so that a user who was just created through another node is found.
+/// The issuer of a command. It is resolved to a user only when the command is applied, so that a user who was just
+/// created through another node is found.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Caller {
     Root,
-    /// A user by name (open mode). An unknown name is refused as `Unauthenticated`.
+    /// A user identified only by name, when authentication is off. An unknown name is refused as `Unauthenticated`.
     User(String),
     /// A signed-in user, by the hash of the session token. An unknown, expired or revoked token is refused as
     /// `Unauthenticated`.
@@ -203,7 +205,8 @@ pub struct WaiterNode {
     pub run: RunId,
 }
 
-/// Expands the `keyed` or `once` marker in the list of commands.
+/// Expands a marker in the list of commands: `keyed` for a command that accepts an idempotency key, and `once` for one
+/// that does not.
 macro_rules! key {
     (keyed) => {
         true

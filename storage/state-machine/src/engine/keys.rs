@@ -1,8 +1,8 @@
 //! The key layout of the state, and the row type under each key.
 //!
-//! Every key begins with its space (4 bytes) and a tag (1 byte). The space comes first so that it can later move to its
-//! own Raft group. Numbers are big-endian, so that keys sort numerically. Text comes last in a key, so it needs no
-//! terminator and sorts as text.
+//! Every key begins with the id of its space (4 bytes) and a tag (1 byte). A space is a partition of the store. Its id
+//! comes first so that a space can later move to its own Raft group. Numbers are big-endian, so that keys sort
+//! numerically. Text comes last in a key, so it needs no terminator and sorts as text.
 
 use std::fmt::{self, Debug};
 use std::ops::Range;
@@ -148,17 +148,17 @@ macro_rules! keys {
 // The table of all keys. In each line, the first number is the key's tag, and the second is the kind of its row.
 // Neither is ever reused, and a key's layout never changes.
 keys! {
-    /// The space's counters and clock: one row, written with every change.
+    /// The store's counters and its replicated clock: one row, written with every change.
     System {} = 0x01, SystemRow = 16, Nothing;
     /// The cluster version. The row is absent at version 1.
     Version {} = 0x02, VersionRow = 29, Nothing;
     /// The time at which the next item in the expiry queue may be due, and related counters.
     Timers {} = 0x03, TimersRow = 30, Nothing;
-    /// The start of the journal.
+    /// The revision after which the journal of changes is complete.
     JournalStart {} = 0x04, JournalStartRow = 40, Nothing;
-    /// The nodes that export the audit.
+    /// The nodes that write an audit log, each with the position that it has reached.
     Auditors {} = 0x05, AuditorsRow = 135, Nothing;
-    /// The start of the journal's index by kind.
+    /// The revision after which the index of the journal by kind of change is complete.
     KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
 
     /// A user.
@@ -330,7 +330,8 @@ keys! {
     /// The expiry timer of a service instance, keyed by the revision of the instance's last change.
     InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, Nothing;
 
-    /// The name of an object that a revision changed, for objects that have no numeric id for the journal.
+    /// The name of an object that a revision changed. The journal of changes refers to this row for objects that have
+    /// no numeric id, such as records.
     Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, Nothing;
     /// The settings of a consumer group or a hook.
     Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, Nothing;
@@ -343,13 +344,14 @@ keys! {
 
     /// The changes that one log entry made, keyed by the entry's first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
-    /// A block of revisions in which the journal has a change of this kind.
+    /// Marks that a block of consecutive revisions contains a change of this kind.
     KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, Nothing;
     /// The audit records of a revision.
     Audit { rev: Revision } = 0x63, AuditRow = 136, Nothing;
-    /// An hour of the replicated clock in which changes were made. Used to find revisions by age.
+    /// Maps an hour of the replicated clock to the last revision before that hour's first change. Used to find
+    /// revisions by age.
     Hour { hour: u64 } = 0x62, HourRow = 63, Nothing;
-    /// The cursor of a journal follower.
+    /// The position up to which a named reader has read the journal of changes.
     Place<'a> { name: &'a str } = 0x61, CursorRow = 41, Nothing;
 }
 

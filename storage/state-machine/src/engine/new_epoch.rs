@@ -124,8 +124,8 @@ impl NewEpoch {
             KeyGroup::all::<at::Service>(),
             KeyGroup::all::<at::Instance>(),
             KeyGroup::all::<at::InstanceTimer>(),
-            // The following rows are read by position. They are useless in the new epoch, because positions from the
-            // old epoch are refused.
+            // Clients and nodes read the following rows by their position in the store's history. The rows are useless
+            // in the new epoch, because positions from the old epoch are refused.
             KeyGroup::all::<at::Journal>(),
             KeyGroup::all::<at::KindBlock>(),
             KeyGroup::all::<at::Audit>(),

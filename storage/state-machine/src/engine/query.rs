@@ -168,7 +168,8 @@ pub struct StateProgress {
     pub elapsed_ms: u64,
     /// The cluster version (see [`crate::engine::version`]).
     pub version: u32,
-    /// The time on the replicated clock at which the next tick is due. Nothing expires earlier.
+    /// The time on the replicated clock at which the next `Tick` command, which removes expired items, is due. Nothing
+    /// expires earlier.
     pub next_expiry_ms: Option<u64>,
 }
 

@@ -59,8 +59,8 @@ impl AuthenticatedCaller {
         }
     }
 
-    /// Returns whether the caller is root: the administrator, or a node. Admins may not send the commands that only
-    /// nodes propose.
+    /// Returns whether the caller is root: the built-in administrator, or a node acting on its own. Users with the
+    /// admin role do not count, because they may not send the commands that only nodes propose.
     pub(crate) fn is_root(&self) -> bool {
         self.id == UserId::ROOT
     }
@@ -189,8 +189,8 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(row.ok_or_else(|| Refusal::NoMessage { room: room(), seq })?)
     }
 
-    /// Returns the current form of the message that had this seq at `rev`, or `None` if it is gone. A room that was
-    /// created later under the same name does not match.
+    /// Returns the current state of the message that had this room name and seq at revision `rev`, or `None` if it is
+    /// gone. A room that was created later under the same name does not match.
     pub(crate) fn message_named(&self, room_name: &str, seq: Seq, rev: Revision) -> Result<Option<Message>, Fatal> {
         let found = self.room_named(room_name)?.filter(|room| room.created_rev <= rev);
         let Some(found) = found else {

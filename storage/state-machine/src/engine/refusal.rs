@@ -187,9 +187,9 @@ pub enum Refusal {
         names_max: u64,
     },
     WrongPasswordToken,
-    /// Root is in no room, so it has no feed.
+    /// Root is not a member of any room, so it has no feed of room events.
     RootHasNoFeed,
-    /// The journal does not reach back to this position.
+    /// The changes right after this position are no longer stored.
     PositionGone {
         position: Position,
     },
@@ -674,7 +674,8 @@ impl Refusal {
         }
     }
 
-    /// Returns the frozen form that an idempotency record stores below cluster version 4.
+    /// Returns the refusal with the fixed text that an idempotency record stores below cluster version 4. Those texts
+    /// must never change.
     pub(crate) fn in_format_1(&self) -> Rejection {
         Rejection::new(self.code(), format_1::text(self))
     }

@@ -4,7 +4,8 @@ use bincode::{Decode, Encode};
 
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 
-/// A refusal as the caller receives it. The log determines it, so it is the same on every replica. It changes nothing.
+/// A refusal as the caller receives it. It depends only on the Raft log, so it is the same on every replica. A refused
+/// command changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
 #[error("{detail}")]
 pub struct Rejection {

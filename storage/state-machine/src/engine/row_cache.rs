@@ -1,5 +1,5 @@
-//! A cache for the rows that apply reads repeatedly: callers, rooms, room tails, memberships and the clock. It is kept
-//! across writes of the state, because the next entries mostly read the same rows.
+//! A cache for the rows that commands read repeatedly: callers, rooms, the rooms' counters, memberships and the clock.
+//! It is kept across writes of the state, because the next log entries mostly read the same rows.
 
 #[expect(
     clippy::disallowed_types,
@@ -16,7 +16,7 @@ use crate::engine::view::Overlay;
 /// The maximum number of cached rows. It is enough for a few hundred rooms and their senders, and takes at most 5 MiB
 /// with keys. A full cache is cleared, and the next log entry caches the rows that are still in use again.
 const ROWS_MAX: usize = 4096;
-/// Larger values are not cached, because the rows that apply reads repeatedly are small.
+/// Values larger than this are not cached, because the rows that commands read repeatedly are small.
 const VALUE_BYTES_MAX: usize = 1024;
 
 /// Cached values of some keys of the state; `None` means that the row does not exist. Code that writes the state must

@@ -156,7 +156,8 @@ pub(crate) struct DeletedRoomRow {
     pub(crate) rev: Revision,
 }
 
-/// The facts about a room that a send needs, so that it reads neither title nor attributes.
+/// Maps a room's name to its id. It also holds the facts that a send needs, so that a send does not read the room's
+/// title and attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RoomNameRow {
     pub(crate) room: RoomId,
@@ -178,7 +179,7 @@ impl RoomNameRow {
     }
 }
 
-/// The number of recent senders whose read receipts are kept in the room's tail.
+/// The number of recent senders whose read receipts are kept in `RoomTailRow` instead of their member rows.
 pub(crate) const RECENT_SENDERS_MAX: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -200,7 +201,7 @@ pub(crate) struct RoomTailRow {
     /// The seq of the last message that was sent before cluster version 4 introduced unread counts. `None` if nothing
     /// has been sent since then.
     pub(crate) uncounted_through: Since<4, Option<Seq>>,
-    /// The running `count` of the last message that retention removed.
+    /// The value that `count` had at the last message that the room's retention limit removed.
     pub(crate) removed_count: Since<4, u64>,
     /// The latest senders of messages that count as unread, newest first. Each sender has read the room up to their own
     /// message. That read position is written to the member's row only when the sender drops out of this list, so a
@@ -211,7 +212,7 @@ pub(crate) struct RoomTailRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RecentSender {
     pub(crate) user: UserId,
-    /// The user's last message that counts as unread.
+    /// The user's latest message that counts as unread for other members.
     pub(crate) seq: Seq,
     pub(crate) count: u64,
 }
@@ -458,8 +459,8 @@ pub(crate) struct VersionRow {
 /// Totals for everything that expires, except idempotency keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct TimersRow {
-    /// Nothing in the expiry queue expires before this time; `None` if the queue is empty. The sweep uses it to avoid a
-    /// scan when nothing has expired, and to start its scan after the deleted rows.
+    /// Nothing in the expiry queue expires before this time; `None` if the queue is empty. The `Tick` command uses it
+    /// to avoid a scan when nothing has expired, and to start its scan after the deleted rows.
     pub(crate) next_ms: Option<u64>,
     /// How many locks there are, held or not.
     pub(crate) locks: u64,
@@ -563,7 +564,8 @@ pub(crate) struct NodeWaiterRow {
 pub(crate) struct JournalRow {
     /// The time of the entry, on the replicated clock.
     pub(crate) at_ms: u64,
-    /// The touched items in order, each with its revision as an offset from the entry's first revision.
+    /// The items that the log entry changed, in order. Each has its revision as an offset from the entry's first
+    /// revision.
     pub(crate) touched: Vec<(u32, Touched)>,
 }
 

@@ -50,7 +50,7 @@ pub(crate) const REFUSALS_BY_KIND: u32 = 4;
 /// From this version on, the refusal to delete a user lists the rooms of which the user is the last owner, not only the
 /// first.
 pub(crate) const LAST_OWNER_LISTS_ROOMS: u32 = 4;
-/// From this version on there is a journal.
+/// From this version on there is a journal: one ordered record of all changes in the store.
 pub const JOURNAL: u32 = 4;
 
 /// From this version on, messages can have reactions and can be pinned.
@@ -83,10 +83,11 @@ pub(crate) const RECEIPTS: u32 = 4;
 /// From this version on there are bans, invitations, blocked users, retention, reports.
 pub(crate) const MODERATION: u32 = 4;
 
-/// From this version on there is the bus: records, transactions, services, elections, shared locks, groups and hooks.
+/// From this version on there are the APIs for services (the bus): records, transactions, the service registry,
+/// elections, shared locks, consumer groups and hooks.
 pub const BUS: u32 = 4;
 
-/// From this version on there is an audit.
+/// From this version on there is an audit log.
 pub const AUDIT: u32 = 4;
 
 /// From this version on, users can sign in through external identity providers.

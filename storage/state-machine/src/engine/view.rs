@@ -110,7 +110,7 @@ pub struct Overlay<V> {
     open: usize,
     /// Cached reads from the base. Never stale, because the base does not change.
     cache: RefCell<RowCache>,
-    /// The revision that consecutive receipts in the current log entry share.
+    /// The revision that consecutive commands for read receipts share within the current log entry.
     shared_revision: Option<Revision>,
 }
 
@@ -155,7 +155,8 @@ impl<V: View> Overlay<V> {
         }
     }
 
-    /// Returns the revision that consecutive receipts share: see [`crate::engine::apply`].
+    /// Returns the revision that consecutive commands for read receipts share within one log entry: see
+    /// [`crate::engine::apply`].
     pub(crate) fn shared_revision(&self) -> Option<Revision> {
         self.shared_revision
     }

@@ -151,8 +151,8 @@ impl PendingRecord {
     }
 }
 
-/// Finds the user to name in the audit record of a request that was made without signing in. The node proposes such
-/// requests as root.
+/// Finds the user to name in the audit record of a request that was made without signing in, such as the sign-in
+/// itself. The command's caller does not identify that user, because the node proposes such requests as root.
 fn unauthenticated_actor<V: View>(
     read: &Reader<'_, V>,
     about: &[AuditDetail],
@@ -303,8 +303,8 @@ impl Rules for KeepAudit {
 pub enum NoteActor {
     /// The user as the receiving node resolved them. The session may have ended by the time the note is applied.
     Person(Actor),
-    /// Root, or a caller whom the node could not resolve to a user because the caller had only just signed in on
-    /// another node.
+    /// The caller as the request named it. Used for root, and for a caller that the node could not resolve to a user
+    /// because the caller had only just signed in on another node.
     Caller(Caller),
 }
 

@@ -255,8 +255,8 @@ pub(crate) fn scan<V: View + ?Sized>(
     Ok(Some(walked))
 }
 
-/// Skips to the journal's end without reading the rows in between. This keeps the hooks of quiet rooms cheap while
-/// other rooms are busy.
+/// Skips to the end of the journal of changes without reading the rows in between. So a hook for a room without changes
+/// stays cheap while other rooms are busy.
 fn skip_to_end<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<ScanProgress>, Fatal> {
     let Some(first) = journal::after(read.view, read.space, last_complete(after), 1)? else {
         return Ok(None);

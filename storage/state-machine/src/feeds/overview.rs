@@ -114,7 +114,8 @@ impl TypedQuery for GetSummary {
     }
 }
 
-/// Lists all of the caller's rooms, without paging. A node uses it to decide which rooms feed the caller's stream.
+/// Lists all of the caller's rooms, without paging. A node uses it to decide which rooms' events go into the caller's
+/// feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListMemberships;
 

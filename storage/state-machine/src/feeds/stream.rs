@@ -74,7 +74,7 @@ pub enum RoomChangeBody {
 impl TypedQuery for GetChanges {
     type Answer = RoomChanges;
 
-    /// A stream follows its room closely, so it rarely reads more than the latest changes.
+    /// Returns false, because a stream is usually up to date, so the query rarely reads more than the latest changes.
     fn may_take_long(&self) -> bool {
         false
     }
@@ -274,8 +274,9 @@ pub(crate) fn feed_items<V: View + ?Sized>(
     after: Position,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
-    // If the position is inside a revision, include that revision's event. A room's feed has at most one event per
-    // revision, so such a position has only passed messages of a batch or events of other rooms.
+    // If the position is inside a revision, include that revision's event. The reader cannot have seen it yet: a room
+    // has at most one event per revision, so the reader can only have stopped among the messages of a batch or the
+    // events of other rooms.
     let rev = match after.index {
         Position::WHOLE => Revision(after.revision.0 + 1),
         _ => after.revision,

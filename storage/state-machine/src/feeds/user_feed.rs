@@ -104,8 +104,8 @@ pub struct FollowJournal<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JournalSteps {
     pub steps: Vec<JournalStep>,
-    /// The users who leave a room in `steps`, or in later changes that this query has read. The node needs them because
-    /// events carry a room's current contents, which may be newer than the user's departure.
+    /// The users who leave a room in `steps`, or in later changes that this query has read. The node needs this list
+    /// because events carry a room's current contents. Without it, a user could be sent contents from after they left.
     pub leaving: Vec<(RoomId, UserId)>,
     pub next: Position,
     /// Whether more changes follow `next`.
@@ -115,7 +115,8 @@ pub struct JournalSteps {
 impl TypedQuery for FollowJournal<'_> {
     type Answer = Option<JournalSteps>;
 
-    /// A node follows the journal closely, so it rarely reads more than the latest changes.
+    /// Returns false, because a node is usually up to date with the journal, so the query rarely reads more than the
+    /// latest changes.
     fn may_take_long(&self) -> bool {
         false
     }
@@ -233,8 +234,8 @@ fn check<V: View + ?Sized>(
     }))
 }
 
-/// Drops room events from before the user joined, which the room's summary covers, and those of rooms that the user has
-/// left.
+/// Drops the events of rooms that the user has left. Also drops a room's events from before the user joined, because
+/// the event for the join already carries a summary of the room.
 fn drop_before_join<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
@@ -368,7 +369,7 @@ fn steps<V: View + ?Sized>(
 pub(crate) fn index_count(touched: &Touched) -> u32 {
     match touched {
         Touched::Messages { first, last, .. } => u32::try_from(last.0 - first.0 + 1).expect("a batch is bounded"),
-        // One event for the room's members, and one with the user's own unread counts.
+        // A read receipt produces two events: one for the room's members, and one with the user's own unread counts.
         Touched::Receipt { .. } => 2,
         _ => 1,
     }
@@ -577,7 +578,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     self.add(&mut news, FeedEvent::of_room(place(1), room, name, change));
                 }
             }
-            // A very large room has no `Left` item for each member, so send one event to all of them.
+            // When a very large room is deleted, the journal has no `Left` item for each member. So send one event to
+            // all members.
             Touched::RoomDeleted { room } if has_room(room) => {
                 if let Some(gone) = self.read.row(at::GoneRoom { room })? {
                     let (position, to) = (place(1), Recipients::Members(room));

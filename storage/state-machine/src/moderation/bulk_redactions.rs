@@ -153,7 +153,8 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
     };
     let at::Purging { room, began } = RowKey::decode(&key)?;
     let (Some(row), Some(purge)) = (read.row(at::Room { room })?, read.row(at::Purge { room, began })?) else {
-        // The room was deleted. An empty last step lets the leader finish the task.
+        // The room was deleted. Return a final batch without messages, so that the leader marks the bulk redaction as
+        // finished.
         return Ok(Some(RedactionStep {
             room,
             began,

@@ -139,8 +139,8 @@ fn first_kept<V: View + ?Sized>(
     batch_start(read, room, tail, first)
 }
 
-/// Returns the first seq of the batch that contains `seq`. Batches are only removed whole, because positions count from
-/// the start of a batch.
+/// Returns the first seq of the batch of messages that contains `seq`. A batch is only removed as a whole, because a
+/// reader's position inside a batch is an offset from its first message.
 fn batch_start<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -289,8 +289,8 @@ fn remove_messages<V: View>(
     Ok(last)
 }
 
-/// Removes the feed events about messages in the revisions `from..to`. They precede the first message that is kept, so
-/// all of them refer to removed messages.
+/// Removes the room's stored events about messages, within the revisions `from..to`. These events are older than the
+/// first message that is kept, so all of them refer to removed messages.
 fn remove_events<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,

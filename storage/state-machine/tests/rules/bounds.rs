@@ -42,7 +42,8 @@ fn read_feed(world: &World, feed_query: FeedQuery, user: &str, after: Revision) 
         let page = feed_query(world, Caller::User(user.to_owned()), position)
             .answer
             .unwrap();
-        // A page may exceed its limit, because a change is never split unless it is a batch.
+        // A page of the feed may exceed its limit, because the events of one change stay together unless the change is
+        // a batch of messages.
         assert!(page.news.len() < 256 + 300, "{}", page.news.len());
         // Skip profile events, because the two feed queries report them differently.
         let is_comparable =
@@ -238,7 +239,8 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
         &mut world,
         &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
     );
-    // Deleted rows: name, room, tail, all members, the feed (creation and each join), and all index rows but one.
+    // The deleted rows are: the room's name, settings and counters (3), all members, the room's events (its creation
+    // and each join), and the members' index rows except one.
     let members = names.len();
     assert_eq!(world.memory.len(), rows - (3 + members + (1 + members) + (members - 1)));
     assert_eq!(rooms_of(&world, last), ["small"]);

@@ -15,7 +15,7 @@ use crate::new_epoch::begin_new_epoch;
 use crate::scripts::envelope;
 use crate::world::{World, root};
 
-/// Returns an empty store at cluster version 4, which supports the bus.
+/// Returns an empty store at cluster version 4, which introduced records, services, elections and transactions.
 pub(crate) fn world() -> World {
     let mut world = World::default();
     run(&mut world, 0, "raise-version 4").response.unwrap();
@@ -30,7 +30,7 @@ pub(crate) fn store_status(world: &World) -> StateProgress {
     progress(&world.memory, SpaceId::MAIN).unwrap()
 }
 
-/// Applies ticks at `at_ms` until nothing more is due, and returns the topics that were woken.
+/// Applies `Tick` commands at `at_ms` until all expired items are removed, and returns the topics that were woken.
 pub(crate) fn sweep(world: &mut World, at_ms: u64) -> Vec<Topic> {
     let mut topics = Vec::new();
     while store_status(world)

@@ -131,7 +131,8 @@ fn a_send_costs_the_same_in_a_long_room() {
                 .response
                 .is_ok()
         );
-        // Reads: counters, cluster version, caller, room, membership, tail and client id.
+        // The send reads seven rows: the store's counters, the cluster version, the caller, the room, the membership,
+        // the room's counters and the client id.
         assert_eq!((counting.gets.get(), counting.pairs.get()), (7, 0));
         // A second send in the same entry reads only its client id from the base view.
         let mut second = send(caller, 1);
@@ -140,7 +141,7 @@ fn a_send_costs_the_same_in_a_long_room() {
         }
         apply(&mut state, EntryMeta::default(), second).unwrap();
         assert_eq!((counting.gets.get(), counting.pairs.get()), (8, 0));
-        // Writes: counters and tail once, message and client id twice.
+        // The two sends write the store's counters and the room's counters once, and a message and a client id each.
         assert_eq!(state.into_changes().len(), 6);
     }
 }
@@ -177,10 +178,11 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .response
                 .is_ok()
         );
-        // Reads: counters, cluster version, whether there is an audit, room, tail and message. A scan also reads the
-        // newest earlier text, if there is one.
+        // The edit reads six rows: the store's counters, the cluster version, whether the audit log is on, the room,
+        // the room's counters and the message. A scan also reads the newest earlier text, if there is one.
         assert_eq!((counting.gets.get(), counting.pairs.get()), (6, edits.min(1) as usize));
-        // Writes: counters, message, earlier text, feed and tail.
+        // The edit writes five rows: the store's counters, the message, its earlier text, a room event and the room's
+        // counters.
         assert_eq!(state.into_changes().len(), 5);
 
         let counting = Counting::new(&world);
@@ -194,7 +196,8 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .is_ok()
         );
         assert_eq!((counting.gets.get(), counting.pairs.get()), (6, edits.min(1) as usize));
-        // Writes: counters, message, feed, tail, and one range deletion of earlier texts.
+        // The redaction writes the store's counters, the message, a room event and the room's counters. If there are
+        // earlier texts, one range deletion removes them.
         assert_eq!(state.into_changes().len(), 4 + edits.min(1) as usize);
     }
 }
@@ -397,7 +400,8 @@ fn a_page_of_large_records_reads_few_beyond_its_end() {
     assert_eq!(rows_read(100), rows_read(300));
 }
 
-/// Released builds have this limit, and it must stay because all nodes must store the same rows.
+/// Released builds check only a user's newest 1,000 mentions. This build must keep that limit, because all nodes must
+/// store the same rows.
 #[test]
 fn a_reply_clears_mentions_only_among_the_newest_thousand() {
     for (own, newer_elsewhere, left) in [(1, 999, 0), (1, 1000, 1), (70, 950, 20), (1003, 0, 3)] {

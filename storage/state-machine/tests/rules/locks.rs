@@ -75,7 +75,7 @@ fn acquire(lock: String, wait_ms: u64) -> Envelope {
     }))
 }
 
-/// Expired items are swept in batches, so that no entry takes long. No item may be skipped.
+/// Expired items are removed in batches, so that no log entry takes long to apply. No item may be skipped.
 #[test]
 fn a_sweep_is_bounded_and_goes_on() {
     let mut world = World::default();

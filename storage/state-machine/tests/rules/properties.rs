@@ -46,7 +46,8 @@ struct Followed {
     begun: Seq,
     /// The message texts that the client has received since then.
     received: BTreeMap<Seq, Option<String>>,
-    /// The unread counts that the client derives from events. `count` is the count of the last message that it knows.
+    /// The unread counts that the client derives from events. `count` is the room's running total of counted messages
+    /// at the last message that the client knows.
     unread: Unread,
     count: u64,
 }
@@ -196,7 +197,7 @@ pub(crate) fn by_room(news: &[FeedEvent]) -> BTreeMap<String, Vec<String>> {
         let room = match &news.body {
             FeedEventBody::Room { room, .. } => room.as_str(),
             FeedEventBody::Joined { summary, .. } => summary.room.room.as_str(),
-            // Skip these kinds, because a reader that is behind gets only the latest of them.
+            // Skip these kinds of events, because a reader that is behind gets only the latest event of each such kind.
             FeedEventBody::Receipt { .. }
             | FeedEventBody::Unread { .. }
             | FeedEventBody::Profile(_)
@@ -497,8 +498,8 @@ proptest! {
                     }
                     _ => {
                         let (items, next) = changes(&world, name, RoomCursor::AfterSeq(Seq(0)), limit);
-                        // Keep only the messages of the first replay. If it takes several pages, other events may
-                        // appear too.
+                        // Keep only the messages from this initial read of the room's stream. If the read takes several
+                        // pages, other events may appear too.
                         let items = items.into_iter().filter(is_message).collect();
                         *reader = Some((room.id.0, items, next));
                         edits.retain(|(moved, _)| *moved != room.id.0);

@@ -40,7 +40,7 @@ fn claims_that_end_inside_a_message_leave_out_nothing_and_repeat_nothing() {
     let mut sent = BTreeSet::new();
     while let Some(stretch) = find(&world).filter(|stretch| stretch.claimed < stretch.end) {
         assert!(stretch.due.len() < 30 * 300, "one query must not return everything");
-        // After the first round, claim only 47 notifications at a time, as if each leader were killed early.
+        // After the first round, reserve only 47 notifications at a time, as if each leader were killed early.
         let few = stretch.due.get(..47).filter(|_| !sent.is_empty());
         let (due, to) = few.map_or((&stretch.due[..], stretch.end), |few| (few, few[46].mark));
         let claimed = world.apply(EntryMeta::default(), &root(claim(stretch.claimed, to)));

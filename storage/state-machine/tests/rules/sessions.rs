@@ -42,7 +42,7 @@ fn is_signed_in(world: &World, token: TokenHash) -> bool {
     }
 }
 
-/// Generates a random history with extra sign-ins and ticks.
+/// Generates a random history with extra sign-ins and extra `Tick` commands, which remove expired sessions.
 fn busy_history() -> impl Strategy<Value = Vec<Entry>> {
     let busy = vec((0..3usize, 0..4usize, 1000..4000u64, 0..500u64), 0..40);
     (history(), busy).prop_map(|(mut entries, busy)| {
@@ -99,7 +99,8 @@ fn sessions(world: &World) -> BTreeMap<TokenHash, (UserId, Revision)> {
     assert_eq!(timers.2, rows.len() as u64, "the counter");
     assert_eq!(index.len(), rows.len(), "the index by user");
     assert_eq!(queue.len(), rows.len(), "the expiry queue");
-    // A sweep starts at the stored next expiry time, so it would never find an earlier entry.
+    // The stored next expiry time must not be later than the first item in the expiry queue. The removal of expired
+    // items starts at that time, so it would never find an earlier item.
     if let Some(first_ms) = first_ms {
         assert!(
             timers.0.is_some_and(|next_ms| next_ms <= first_ms),
@@ -149,7 +150,7 @@ proptest! {
                 before = after;
             }
         }
-        // After all sessions have expired, a few sweeps must remove them all.
+        // After all sessions have expired, a few `Tick` commands must remove them all.
         let end = EntryMeta { elapsed_ms: u64::from(u32::MAX) * 2, wall_ms: 0 };
         for _ in 0..2 {
             world.apply(end, &root(Command::Tick(Tick)));
@@ -191,7 +192,8 @@ fn a_new_session_at_the_limit_evicts_the_oldest() {
     assert_eq!(sessions(&world).into_keys().collect::<Vec<_>>(), [token(1000)]);
 }
 
-/// One entry sweeps a limited number of sessions, so the leader has to tick again for the rest.
+/// One `Tick` command removes a limited number of expired sessions, so the leader has to propose further ones for the
+/// rest.
 #[test]
 fn many_that_expire_together_take_several_sweeps() {
     let mut world = World::default();

@@ -1,4 +1,5 @@
-//! Tests one lock over random histories of shared and exclusive holders, with timely and late sweeps.
+//! Tests one lock over random histories of shared and exclusive holders. Expired holders are removed sometimes on time
+//! and sometimes late.
 
 use std::collections::BTreeMap;
 
@@ -144,7 +145,8 @@ fn check(steps: &[(u64, Step)]) -> usize {
             }
         }
 
-        // If nothing is left to sweep, the first waiter may only be waiting because of a conflicting holder.
+        // If no expired item remains to be removed, the first waiter may only be waiting because of a conflicting
+        // holder.
         if store_status(&world).next_expiry_ms > Some(now_ms) {
             match after.modes.first() {
                 Some(LockMode::Shared) => assert!(after.lock.holder.is_some()),
@@ -160,8 +162,8 @@ fn check(steps: &[(u64, Step)]) -> usize {
             assert_eq!(run(&mut world.clone(), now_ms, &guarded).response.is_ok(), is_held);
         }
     }
-    // In a sweep that is a day late, the lock's own timer is due together with those of its sharers. After the sweeps,
-    // no row of the lock may remain.
+    // When expired items are removed a day late, the lock's own timer is due together with those of its shared holders.
+    // Afterwards no row of the lock may remain.
     for days in 1..=3 {
         sweep(&mut world, now_ms + days * 90_000_000);
     }
@@ -198,7 +200,7 @@ fn sharers_are_bounded_and_the_next_one_waits() {
         run(&mut world, 0, "share l b").response.unwrap_err().code,
         Code::LockHeld
     );
-    // An expired sharer does not count towards the limit, even before it is swept.
+    // An expired shared holder does not count towards the limit, even before its row is deleted.
     let granted = run(&mut world, 100, "share l b").response;
     assert!(matches!(granted, Ok(Response::LockHeld(_))), "{granted:?}");
     run(&mut world, 100, "share l c wait=1000").response.unwrap();

@@ -100,8 +100,8 @@ fn check(start: &World, operations: &[&str]) -> bool {
     assert_eq!((done.rev, outcome.revision), (last, last));
     let topics: Vec<_> = outcomes.iter().flat_map(|outcome| outcome.topics.clone()).collect();
     assert_eq!(outcome.topics, topics);
-    // All rows must match, including feeds, journal and audit. The exception is the clock, which only a transaction
-    // stores when nothing changes.
+    // All rows must match, including feeds, the journal of changes and audit records. The exception is the row with the
+    // clock: if nothing changes, a transaction still stores the clock, but separate commands do not.
     let is_clock =
         |key: Key<'_>| matches!(key, Key::System(_)) && outcome.touched.is_empty() && outcome.events.is_empty();
     assert_eq!(rows(&at_once, is_clock), rows(&one_by_one, is_clock));
@@ -117,7 +117,7 @@ fn check(start: &World, operations: &[&str]) -> bool {
     assert_eq!((replayed.rev, replayed.results.len()), (done.rev, answers.len()));
     for (again, first) in replayed.results.iter().zip(&answers) {
         match first {
-            // A replay of these returns the current state, so compare only the kind of response.
+            // A retry of these operations returns the entity's current state, so compare only the kind of response.
             Response::User(_)
             | Response::Room(_)
             | Response::Message(_)

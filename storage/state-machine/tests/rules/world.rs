@@ -89,7 +89,8 @@ impl World {
         self.query(caller, news)
     }
 
-    /// Like `news`, but reads the rooms instead of the journal, as a node does for a client that is far behind.
+    /// Like `user_feed`, but reads the rooms instead of the journal of changes, as a node does for a client that is far
+    /// behind.
     pub(crate) fn user_feed_by_rooms(&self, caller: Caller, after: Position) -> QueryResult<FeedPage> {
         let (through, user, rooms) = self.memberships(&caller);
         let news = GetFeedByRooms {

@@ -37,9 +37,10 @@ expired. To guard writes to Quorate itself, send the token in the If-Lock header
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Lock {
-    /// Acquire a lock and print its token; if the lock is held, name the holder and exit with 1
+    /// Acquire a lock and print its token, a number that is needed to renew or release the lock. If the lock is already
+    /// held, name the holder and exit with 1
     Acquire(acquire::Acquire),
-    /// Extend a lock that you hold by restarting its ttl (time to live)
+    /// Extend a lock that you hold, by restarting its time to live (ttl)
     Renew(renew::Renew),
     /// Release a lock that you hold
     Release(release::Release),
@@ -49,7 +50,7 @@ pub enum Lock {
     Show(show::Show),
     /// Show a lock's current state and then each change, until ctrl-c
     Watch(show::Watch),
-    /// List locks by name
+    /// List locks, sorted by name
     List(show::List),
     /// Run a command while holding a lock
     Run(run::Run),
@@ -61,7 +62,7 @@ pub enum Lock {
     RunWatchdog(run::RunWatchdog),
 }
 
-/// Help for `renew` and `release`, where `--token` means the lock's token instead of the session's.
+/// The help text for `renew` and `release`, where `--token` means the lock's token instead of the session token.
 const TOKEN_HELP: &str = "\
 Here --token is the lock token: the number that `lock acquire` printed. To authenticate, set QUORATE_TOKEN.";
 

@@ -28,11 +28,11 @@ Only admins and services may use the registry. An instance is removed if it send
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Service {
-    /// Register an instance and send its heartbeats, until ctrl-c
+    /// Register an instance of a service, and keep it registered by sending heartbeats, until ctrl-c
     Register(register::Register),
-    /// Remove an instance immediately; it reappears if it is still sending heartbeats
+    /// Remove an instance of a service immediately; it reappears if it is still sending heartbeats
     Deregister { service: String, instance: String },
-    /// List services by name, with their numbers of instances
+    /// List services, sorted by name, with the number of instances of each
     List {
         /// Maximum number of services to list [default: all]
         #[arg(long)]

@@ -41,8 +41,8 @@ pub struct Register {
     /// Health to report: passing, warning or critical. Critical instances get no traffic
     #[arg(long, default_value = "passing", value_parser = |word: &str| InstanceHealth::try_from(word.to_owned()))]
     health: InstanceHealth,
-    /// Shell command to run as a health check every third of the ttl. The instance is critical unless the command exits
-    /// with 0 within that time (at least 1 s)
+    /// Shell command to run as a health check, three times per --ttl. The instance is reported as critical unless the
+    /// command exits with 0 within a third of --ttl (but at least 1 s)
     #[arg(long, value_name = "COMMAND")]
     check: Option<String>,
     /// Custom attributes to publish with the instance, as a JSON object

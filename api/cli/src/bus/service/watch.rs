@@ -55,7 +55,7 @@ pub struct Watch {
     /// Write Prometheus targets to this file, and keep it up to date; the name must end in .json
     #[arg(long, value_name = "FILE")]
     prometheus: Option<PathBuf>,
-    /// Write the files and reload once, then exit; the exit code is 1 if that fails
+    /// Write the files and run the --reload command once, then exit; the exit code is 1 if that fails
     #[arg(long)]
     once: bool,
 }
@@ -114,7 +114,8 @@ impl Watch {
                 }
             }
         };
-        // Always reload at the start, because an earlier run may have exited between its write and its reload.
+        // Always reload HAProxy at the start, because an earlier run may have exited after writing the file but before
+        // reloading.
         let mut reload_due = true;
         // A failed first write is fatal, as the path is probably wrong. Later failures, such as a full disk, are
         // retried.

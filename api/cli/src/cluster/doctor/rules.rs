@@ -297,7 +297,8 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
 }
 
 fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found: &mut Findings) {
-    // Only the node that led the last state comparison reports its result, so check the metrics of all nodes.
+    // Only the node that led the last comparison of the nodes' states reports the result, so check the metrics of all
+    // nodes.
     let compared = examination
         .nodes
         .iter()

@@ -142,7 +142,8 @@ fn a_file_that_repeats_itself_is_not_taken_for_done() {
     for lines in 1..=6 {
         assert_eq!(done(&mut file, &messages[..lines]), lines as u64, "{lines} of 6");
     }
-    // "y, x" also matches lines 2 and 3, but then line 1 would have to precede them in the room.
+    // The room's last messages, "y" and "x", also match lines 2 and 3 of the file. But line 1 does not precede them in
+    // the room, so only the final "x" counts, as line 1.
     let others = [message(1, "other", None), message(2, "y", None), message(3, "x", None)];
     assert_eq!(done(&mut file, &others), 1);
 }

@@ -124,7 +124,8 @@ fn signs_before_nicks_are_no_part_of_them() {
         ("[07:15] <+kim> a", "<kim> a"),
         ("[07:15] <~&@%+kim> a", "<kim> a"),
         ("[07:15]  * @kim rows", "* kim rows"),
-        // After the first letter, these characters are part of the nick.
+        // The mode prefixes such as `@` are stripped only from the start of a nick. After the first letter, they are
+        // part of the nick.
         ("[07:15] <k@m> a", "<k@m> a"),
         ("[07:15] <@> a", "unknown"),
     ]);

@@ -348,7 +348,8 @@ async fn another_log_of_the_same_name_is_refused() {
     assert_eq!(store.texts(), ["hi", "one"]);
 }
 
-/// Earlier builds attributed these lines to root, or treated a prefix such as `@` as part of the nick.
+/// Earlier versions of the importer attributed these lines to root, or treated a prefix such as `@` as part of the
+/// nick. The lines must still be recognised as imported.
 #[tokio::test]
 async fn a_log_that_an_earlier_build_imported_is_not_doubled() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));

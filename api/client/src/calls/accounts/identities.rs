@@ -154,7 +154,8 @@ impl Client {
     /// Signs in with a JSON Web Token from an issuer that the nodes are configured to trust. If this client already has
     /// a session token, that session is extended. Pass the returned token to [`Client::with_token`].
     pub async fn sign_in_by_jwt(&self, session: &JwtSession) -> Result<Session, Error> {
-        // A retry may create a second session. Nobody has the first one's token, and it simply expires.
+        // A retry may create a second session. That is harmless: nobody has received the first session's token, and
+        // that session simply expires.
         let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }

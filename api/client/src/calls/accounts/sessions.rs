@@ -80,7 +80,8 @@ impl Client {
     /// Signs in with a password. Pass the returned token to [`Client::with_token`]. If this client already has a token,
     /// that token must be valid.
     pub async fn sign_in(&self, session: &NewSession) -> Result<Session, Error> {
-        // A retry may create a second session. Nobody has the first one's token, and it simply expires.
+        // A retry may create a second session. That is harmless: nobody has received the first session's token, and
+        // that session simply expires.
         let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }

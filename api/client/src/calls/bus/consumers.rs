@@ -18,8 +18,8 @@ use crate::wire::{present, schema};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutGroup {
-    /// The position to move the group to, which discards its pending changes. If absent, a new group starts now and an
-    /// existing group keeps its position.
+    /// The position in the change feed to move the group to, which discards the group's pending changes. If absent, a
+    /// new group starts at the current position and an existing group keeps its position.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::StartPosition")]
     pub position: Option<String>,
@@ -64,7 +64,7 @@ pub struct Progress {
     /// The position up to which all changes have been processed.
     #[schemars(with = "schema::Position")]
     pub position: String,
-    /// The number of store revisions after `position`.
+    /// How far the reader is behind: the number of store revisions after `position`.
     pub behind: u64,
     pub pending: u64,
     /// The number of stored dead letters (changes whose delivery failed too often).
@@ -135,7 +135,8 @@ pub struct Acknowledge {
     pub ids: Vec<String>,
 }
 
-/// Rejects deliveries so that they are delivered again, together with the later deliveries from the same rooms.
+/// A request that rejects deliveries, so that they are delivered again together with the later deliveries from the same
+/// rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nack {
@@ -144,7 +145,7 @@ pub struct Nack {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NackDelay")]
     pub delay_ms: Option<u64>,
-    /// The reason for the failure, shown if the change becomes a dead letter.
+    /// The reason for the failure. It is shown if the change fails too often and becomes a dead letter.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::BusReason")]
     pub reason: Option<String>,

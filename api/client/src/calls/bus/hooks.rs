@@ -94,7 +94,7 @@ impl HookDeliveryState {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HookDelivery {
-    /// The position of the change.
+    /// The delivery's id, which is the position of its change in the change feed.
     #[schemars(with = "schema::Position")]
     pub id: String,
     pub state: HookDeliveryState,

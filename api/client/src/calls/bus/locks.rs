@@ -101,8 +101,8 @@ pub struct LockList {
     pub next_cursor: Option<String>,
 }
 
-// The following types are the full responses. `Lock`, `LockWaiter` and `LockList` parse a subset of the same JSON.
-// Those cannot gain fields, because that would break programs that build them with struct literals.
+// The following types hold the full responses about locks. `Lock`, `LockWaiter` and `LockList` parse a subset of the
+// same JSON. Those three cannot gain fields, because that would break programs that build them with struct literals.
 
 /// The holders and waiters of a lock.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

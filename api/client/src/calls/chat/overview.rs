@@ -22,7 +22,7 @@ pub struct Summary {
     pub room: Room,
     /// The caller's role in the room.
     pub role: Role,
-    /// The room's last seq when the caller joined.
+    /// The seq of the room's newest message at the time when the caller joined.
     #[schemars(with = "schema::Seq")]
     pub joined_seq: u64,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -15,7 +15,7 @@ use crate::wire::{present, schema, string_enum};
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
 pub enum PresenceState {
-    /// The user is following their feed, or was within the last minute.
+    /// The user has a feed of events open, or had one open within the last minute.
     #[default]
     Online,
     /// The user has set their state to away.

@@ -6,8 +6,8 @@ export interface BreakerOptions {
   /** How long the circuit stays open before one trial call is allowed. Default 5000. */
   openMs?: number;
   /**
-   * Decides whether an error counts as a failure. By default every error does, except a node's refusal, which shows
-   * that the cluster works. An `AbortError` never counts.
+   * Decides whether an error counts as a failure. By default every error does, except when a node refuses the request,
+   * because such a response shows that the cluster works. An `AbortError` never counts.
    */
   isFailure?: (error: unknown) => boolean;
   /** For tests: a monotonic clock in milliseconds. */

@@ -24,7 +24,10 @@ export interface ChangeData extends Pick<
   service: { service: string; instance: string };
 }
 
-/** One change. Check `event` and `gone` to narrow the type of `data`. `gone` means that the content was deleted. */
+/**
+ * One change from the change feed. Check `event` and `gone` to narrow the type of `data`. `gone` means that the changed
+ * content has since been deleted.
+ */
 export type Change = {
   [Name in keyof ChangeData]: { position: string; event: Name; room?: string } & (
     { gone?: undefined; data: ChangeData[Name] } | { gone: true; data: Nothing }
@@ -42,7 +45,8 @@ export async function* changes(quorate: Quorate, options: ChangesOptions): Async
   const { room, events, signal } = options;
   let { position = "now" } = options;
   for (;;) {
-    // Do not long-poll from `now`: a retry on another node would start later and miss the changes in between.
+    // Do not long-poll while the position is `now`. If the request failed, a retry on another node would start from a
+    // later `now` and miss the changes in between.
     const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
     const page = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
     if (!page) {

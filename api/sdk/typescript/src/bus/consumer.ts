@@ -13,22 +13,25 @@ const REASON_BYTES_MAX = 256;
 /** The largest `delay_ms` that nodes accept. */
 const DELAY_MS_MAX = 3_600_000;
 /**
- * The fraction of the visibility time-out that handlers may use. The time-out starts before the node responds, and the
- * `ack` needs time too.
+ * The fraction of the visibility time-out (the time until an unacknowledged change is redelivered) that handlers may
+ * use. The rest is a margin, because the time-out starts before the node responds and the `ack` takes time too.
  */
 const VISIBILITY_FRACTION = 0.9;
 
 export type Delivery = Change & { id: string; attempt: number };
 
-/** A range of changes that the nodes had already deleted when the group reached it. */
+/**
+ * A range of changes that the consumer group missed, because the nodes had already deleted them when the group got to
+ * them.
+ */
 export interface Lost {
   from: string;
   to: string;
 }
 
 /**
- * Handles one change. Returning acknowledges it; throwing gives it back for redelivery. After the deadline, another
- * member may receive it.
+ * Handles one change. Returning acknowledges the change, and throwing gives it back for redelivery. After the deadline,
+ * another member of the consumer group may receive the change.
  */
 export type Handler = (delivery: Delivery, deadline: Deadline) => unknown;
 
@@ -51,7 +54,10 @@ export class Consumer {
   readonly #path: { group: string };
   readonly #handler: Handler;
   readonly #options: ConsumeOptions;
-  /** The last queued task of each room. A slow handler may still be running when its room is delivered again. */
+  /**
+   * The last queued task of each room. New deliveries of a room wait for that task, because a slow handler may still be
+   * running when they arrive.
+   */
   readonly #rooms = new Map<string | undefined, Promise<void>>();
   /** The number of deliveries that have been received but not yet acknowledged or given back. */
   #held = 0;
@@ -86,7 +92,7 @@ export class Consumer {
           await new Promise<void>((resolve) => (this.#whenSettled = resolve));
           continue;
         }
-        // Keep one key across all retries, so that a retry returns the deliveries of a lost response.
+        // Use one idempotency key for all retries. If a response is lost, the retry then returns the same deliveries.
         const headers = { "idempotency-key": randomId() };
         const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
         const response = await withRetries(
@@ -103,7 +109,8 @@ export class Consumer {
         );
       }
     } finally {
-      // Finish the held deliveries, because giving them back would count as a failed attempt.
+      // Finish handling the deliveries that were already received, because giving them back would count as a failed
+      // attempt.
       await Promise.all(this.#rooms.values());
     }
   }
@@ -111,7 +118,8 @@ export class Consumer {
   #dispatch(deliveries: readonly Delivery[], deadline: Deadline): void {
     const byRoom = new Map<string | undefined, Delivery[]>();
     for (const delivery of deliveries) {
-      // The earlier changes of a deleted room arrive without a room name. Queue the deletion behind them.
+      // The earlier changes of a deleted room arrive without a room name. Put the `room_deleted` event in the same
+      // queue (`undefined`), so that it is handled after them.
       const room = delivery.event === "room_deleted" ? undefined : delivery.room;
       const roomDeliveries = byRoom.get(room) ?? [];
       roomDeliveries.push(delivery);
@@ -135,7 +143,8 @@ export class Consumer {
 
   async #handleInOrder(deliveries: readonly Delivery[], deadline: Deadline): Promise<void> {
     for (const delivery of deliveries) {
-      // The deadline has passed, so another member may have the room. Continuing could reorder its changes.
+      // The deadline has passed, so the room's changes may have been redelivered to another group member. Continuing
+      // here could handle them out of order.
       if (deadline.leftMs === 0) {
         break;
       }
@@ -163,7 +172,8 @@ export class Consumer {
           await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
           return true;
         };
-        // If a later `ack` succeeded without this one, these changes would be redelivered after their successors.
+        // Once one `ack` has been abandoned, send no more. If a later `ack` succeeded, the unacknowledged earlier
+        // changes would be redelivered after the later ones, out of order.
         if (!this.#hasGivenUp) {
           this.#hasGivenUp = !(await withRetries(send, this.#options.signal, this.#report));
         }
@@ -199,7 +209,10 @@ export class Consumer {
   };
 }
 
-/** Turns any thrown value into a one-line reason that nodes accept. A refused `nack` would keep the room waiting. */
+/**
+ * Turns any thrown value into a one-line `reason` for a `nack`. Nodes refuse a `nack` with an invalid reason, which
+ * would delay the redelivery of the room's changes.
+ */
 function reasonOf(error: unknown): string | undefined {
   const line = (error instanceof Error ? error.message : String(error)).replace(/\p{Cc}+/gu, " ").trim();
   const bytes = new Uint8Array(REASON_BYTES_MAX);

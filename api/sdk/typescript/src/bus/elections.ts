@@ -14,7 +14,10 @@ export type Election = ResponseOf<"get", "/v1/elections/{election}">;
 export interface CampaignOptions extends AbortOptions {
   /** The candidate's id. It must be unique, because two processes with the same id would both lead. Default: random. */
   id?: string;
-  /** How long the election has no working leader if this process dies. Default 10,000. */
+  /**
+   * The time after which the candidate expires without a heartbeat. If this process dies while it leads, the election
+   * has no working leader for this long. Default 10,000.
+   */
   ttlMs?: number;
   /** Data that other clients can read, such as the leader's address. */
   data?: BodyOf<"put", typeof CANDIDATE>["data"];
@@ -34,7 +37,8 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
   };
   const watching = new AbortController();
   let guard: Guard | undefined;
-  // The stream only triggers an early heartbeat. If it is refused, the next regular heartbeat finds the change.
+  // Watch the election only to send a heartbeat early when the leader changes. If the nodes refuse this stream, the
+  // next regular heartbeat detects the new leader.
   const watch = async () => {
     for await (const { leader } of watchElection(quorate, election, watching.signal)) {
       if (guard && leader?.token !== guard.token) {
@@ -58,8 +62,8 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
       watched ??= watch().catch(() => undefined);
       if (state?.leader?.id === id) {
         const { token } = state.leader;
-        // Without this condition, a late renewal would rejoin the election, and a late withdrawal would end a later
-        // campaign.
+        // Make renewals and the withdrawal conditional on this fencing token. Otherwise a delayed renewal would rejoin
+        // the election, and a delayed withdrawal would end a later campaign with the same candidate id.
         const headers = ifLock(election, token);
         const renew = async (call: CallOptions) => {
           if ((await putCandidate({ ...call, headers })).leader?.token !== token) {

@@ -20,8 +20,8 @@ export class Group {
   }
 
   /**
-   * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because it moves the
-   * group.
+   * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because every start would
+   * then reset the whole group to that position in the change feed.
    */
   set(settings: GroupSettings = {}, options: CallOptions = {}): Promise<GroupInfo> {
     return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });

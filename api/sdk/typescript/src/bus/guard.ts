@@ -4,8 +4,8 @@ import { Heartbeat } from "./heartbeat.js";
 import { isRetryable } from "./retry.js";
 
 /**
- * The signal aborts early by this fraction of the ttl, because timers fire late, clocks drift, and work needs time to
- * stop.
+ * `Guard.signal` aborts this fraction of the ttl before the lock or leadership expires. The margin is needed because
+ * timers fire late, clocks drift, and work needs time to stop.
  */
 const MARGIN = 0.1;
 

@@ -53,7 +53,10 @@ export class Heartbeat {
     this.#pause.abort();
   }
 
-  /** Stops, and resolves when no heartbeat is in flight. A heartbeat that arrived after a removal would undo it. */
+  /**
+   * Stops the heartbeats, and resolves when none is in flight. Wait for it before removing what the heartbeats keep
+   * alive, because a heartbeat that arrived after the removal would undo it.
+   */
   stop(): Promise<void> {
     this.#stopping.abort();
     this.sendNow();

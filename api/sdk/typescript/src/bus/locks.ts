@@ -8,12 +8,19 @@ import { TTL_MS, heartbeatOptions } from "./heartbeat.js";
 import type { AbortOptions } from "./retry.js";
 import { streamStates } from "./state-stream.js";
 
-/** The largest `wait_ms` that nodes accept. A longer wait starts again at the back of the queue. */
+/**
+ * The largest `wait_ms` that nodes accept. To wait longer, the client sends a new request, which starts at the back of
+ * the lock's queue.
+ */
 const WAIT_MS_MAX = 3_600_000;
-/** The pause before retrying a wait that failed early. With less time than this left, there is no retry. */
+/**
+ * The pause before acquiring the lock is retried after an attempt has failed before `waitMs` was over. If less time
+ * than this remains, there is no retry.
+ */
 const RETRY_PAUSE_MS = 100;
 /**
- * The maximum number of renewals right after acquiring. If all are slow, the guard starts with the time that is left.
+ * The maximum number of renewals right after the lock is acquired. The client renews while more than half of the ttl
+ * may have passed. If every renewal is that slow, the `Guard` starts with the time that is left.
  */
 const RENEWALS_MAX = 3;
 
@@ -22,11 +29,17 @@ export type LockInfo = ResponseOf<"get", "/v1/locks/{lock}">;
 export interface LockOptions extends AbortOptions {
   /** A label that helps people see who holds the lock. */
   owner?: string;
-  /** How long others wait if this process dies. Default 10,000. */
+  /**
+   * The time after which the lock expires without a renewal. If this process dies, other clients wait this long for the
+   * lock. Default 10,000.
+   */
   ttlMs?: number;
   /** How long to wait for the lock; may be `Infinity`. Default 0. `signal` cancels only the wait, not a held lock. */
   waitMs?: number;
-  /** Shared holders exclude only exclusive ones. Default `exclusive`. */
+  /**
+   * Several clients can hold the lock in `shared` mode at once. An `exclusive` holder excludes all others. Default
+   * `exclusive`.
+   */
   mode?: "exclusive" | "shared";
   /** Data that other clients can read. */
   data?: BodyOf<"put", "/v1/locks/{lock}">["data"];
@@ -50,7 +63,8 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
       quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(throwAsLockLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
-      // Waiting may have used up most of the ttl that the client can rely on, so renew first.
+      // The client counts the ttl from when it sent the request. After a long wait for the lock, little of that time
+      // may be left, so renew the lock first.
       for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX; renewals += 1) {
         sentAt = performance.now();
         sentAt -= ttlMs - (await renew({ signal, withoutKey: true }));
@@ -66,7 +80,8 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
     try {
       return await tryAcquire();
     } catch (error) {
-      // When a node dies, its waiters are removed, and so are the locks that they were granted in the meantime.
+      // An attempt can fail before `waitMs` is over: when a node dies, the requests waiting on it are removed, and so
+      // are any locks that they were granted in the meantime. Retry if there is time left.
       const endedEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
       if (!endedEarly || leftMs() < RETRY_PAUSE_MS) {
         throw error;

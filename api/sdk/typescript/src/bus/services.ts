@@ -108,7 +108,8 @@ export async function* watchService(
     const query = { healthy: "true", position, wait_ms: position === undefined ? 0 : POLL_MS } as const;
     return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
   };
-  // A position expires when a backup is restored. In that case, read the current list without one.
+  // Restoring a backup invalidates the `position` from the previous response. In that case, read the current list of
+  // instances without a position.
   const restartIfExpired = (error: unknown) => {
     if (!hasCode(error, "position_expired")) {
       throw error;

@@ -36,12 +36,13 @@ const OVERVIEW_PAGE = 200;
 const WATCHED_MAX = 500;
 /** The maximum length of the `presence` parameters. Nodes accept 32 KiB of request line and headers. */
 const WATCHED_LENGTH_MAX = 24_000;
-/** The longest pause between retries while nodes refuse the feed. */
+/** The longest pause between retries while the nodes refuse to open the user's event feed. */
 const PAUSE_MAX_MS = 10_000;
 
 /**
- * One user's view of the chat: objects that a single feed keeps up to date. Subscribers are notified of changes to the
- * status, rooms and people. For a room's messages, subscribe to the `Room`.
+ * One user's view of the chat. Its objects are kept up to date by a single stream of the user's events, called the
+ * feed. Subscribers are notified of changes to the status, rooms and people. For a room's messages, subscribe to the
+ * `Room`.
  */
 export class Chat extends Store {
   /** The underlying client, for all other calls of docs/API.md. */
@@ -51,7 +52,10 @@ export class Chat extends Store {
   readonly #rooms: Rooms;
   readonly #roomsMax: number;
   readonly #listeners = new Map<string, Set<{ callback: (data: never) => void }>>();
-  /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
+  /**
+   * For each room, the sequence number of the last message that was passed to listeners. It is used to filter out
+   * message events that arrive twice.
+   */
   readonly #lastEmittedSeq = new Map<string, number>();
   #me: Me = { user: "", id: -1, role: "user" };
   #invitations: readonly Invitation[] = [];
@@ -197,7 +201,7 @@ export class Chat extends Store {
     return this.open(room.room);
   }
 
-  /** Returns the direct room with this user, and creates it if necessary. */
+  /** Returns the room for direct messages with this user, and creates it if necessary. */
   async direct(user: string): Promise<Room> {
     const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
     return this.open(room);
@@ -237,8 +241,8 @@ export class Chat extends Store {
   }
 
   /**
-   * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
-   * overview is loaded.
+   * Stops all activity of the previous user, so that no pending request is sent as the next user, and then signs in.
+   * Resolves when the user's list of rooms is loaded.
    */
   async #start(signIn: () => Promise<unknown>): Promise<void> {
     this.#stop("connecting");
@@ -289,7 +293,10 @@ export class Chat extends Store {
     }
   }
 
-  /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
+  /**
+   * Loads the user and the overview of their rooms. Returns an event feed that starts at the position at which the
+   * overview was read.
+   */
   async #loadOverview(signal: AbortSignal): Promise<Feed> {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
@@ -376,7 +383,7 @@ export class Chat extends Store {
         this.#changes.add(this);
       }
     } catch {
-      // The next overview includes the invitations.
+      // Ignore the error. The invitations are loaded again the next time that the whole room list is reloaded.
     }
   }
 

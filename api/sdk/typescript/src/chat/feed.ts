@@ -62,7 +62,8 @@ export class Feed {
     };
     signal.addEventListener("abort", reconnect);
     const stop = onOnline(reconnect);
-    // Disconnect while the page is frozen: it shows nothing, and an open feed suppresses push notifications.
+    // Disconnect while the browser has frozen the page. A frozen page shows no new messages, and nodes send no push
+    // notifications while the user's feed is open.
     const stopFreezing = onFreezeChange((isFrozen) => {
       this.#isFrozen = isFrozen;
       reconnect();

@@ -40,8 +40,9 @@ export interface PendingMessage extends Draft {
   /** The reason why sending failed. */
   readonly error?: QuorateError;
   /**
-   * Resends a failed message. It is never stored twice. A refused message moves to the back of the queue. A message
-   * that reached no node keeps its position, and is also resent when the feed reconnects or the user sends another.
+   * Resends a failed message. The message is never stored twice. If a node refused it, it moves to the back of the send
+   * queue. If it reached no node, it keeps its place in the queue, and it is also resent automatically when the feed
+   * reconnects or the user sends another message.
    */
   retry(): void;
   /** Drops a failed message. If `error.outcome` is "unknown", the cluster may have stored it anyway. */
@@ -74,8 +75,8 @@ export function keyOf(clientId: string | undefined): string {
 }
 
 /**
- * Applies an edit event, unless the message is redacted or already has that revision. Edit events carry the current
- * text, so the revision may have arrived before.
+ * Applies an edit event, unless the message is redacted or already has that revision. An edit event carries the
+ * message's latest text, so an earlier event may already have delivered the same revision.
  */
 export function applyEdit<M extends Message>(
   message: M,

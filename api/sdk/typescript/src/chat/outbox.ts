@@ -84,7 +84,10 @@ export class Outbox {
     return settled;
   }
 
-  /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
+  /**
+   * Removes a message from the outbox once it has arrived in the feed or in a page of history. This may happen before
+   * the response to the send request arrives.
+   */
   arrived(message: Message): void {
     if (message.client_id !== undefined && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
@@ -92,12 +95,18 @@ export class Outbox {
     }
   }
 
-  /** Drops the sent messages up to this seq, because the feed will not deliver them. */
+  /**
+   * Drops the already stored messages up to sequence number `lastSeq` from the outbox, because the feed will not
+   * deliver them.
+   */
   dropSent(lastSeq: number): void {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
 
-  /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
+  /**
+   * Closes the outbox and fails its pending messages, so that none is sent under the account of the next user who signs
+   * in.
+   */
   end(): void {
     this.#isClosed = true;
     const waiting = this.#messages.find((one): one is PendingMessage => one.state === "pending");
@@ -138,7 +147,8 @@ export class Outbox {
   }
 
   /**
-   * Marks the message as failed. If no node was reachable, all pending messages fail, so that none overtakes this one.
+   * Marks the message as failed. If no node was reachable, all pending messages fail too, so that no later message is
+   * stored before this one.
    */
   #failed(message: PendingMessage, error: QuorateError): void {
     if (!this.#messages.some((one) => one.client_id === message.client_id)) {

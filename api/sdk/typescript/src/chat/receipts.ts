@@ -31,7 +31,10 @@ export class Receipts {
     return this.#all;
   }
 
-  /** Loads the receipts of the first 500 members. Rooms with more than 100 members send no updates afterwards. */
+  /**
+   * Loads the read receipts of the first 500 members. In rooms with more than 100 members, the feed does not update
+   * them afterwards.
+   */
   async load(): Promise<void> {
     const { receipts } = await this.#quorate.get("/v1/rooms/{room}/receipts", {
       path: this.#path,
@@ -53,7 +56,10 @@ export class Receipts {
     }
   }
 
-  /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
+  /**
+   * Records that the sender of a message has read the room up to that message. Nodes send no receipt event in this
+   * case.
+   */
   sent({ sender, seq, thread, kind }: Message): void {
     if (this.isLoaded && thread === undefined && kind !== "system") {
       this.apply({ user: sender, delivered: seq, read: seq });

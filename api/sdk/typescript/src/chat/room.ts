@@ -79,7 +79,7 @@ export class Room extends Store {
     this.#receipts = new Receipts(quorate, summary.room, changed);
   }
 
-  /** The room as the overview shows it, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
+  /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
   get summary(): Summary {
     return this.#summary;
   }
@@ -284,7 +284,10 @@ export class Room extends Store {
     void this.#receipts.flush();
   }
 
-  /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
+  /**
+   * @internal Applies the summary from a reloaded room list and reloads the room's data. Called when the feed has
+   * missed events.
+   */
   async reload(summary: Summary): Promise<void> {
     this.#setSummary(summary);
     this.#outbox.dropSent(summary.last_seq);
@@ -304,7 +307,10 @@ export class Room extends Store {
     await Promise.allSettled(reloads);
   }
 
-  /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
+  /**
+   * @internal Applies a room summary unless it is older than the current one. The summary may already include messages
+   * that the feed has not delivered yet.
+   */
   refresh(summary: Summary): void {
     if (summary.last_seq >= this.#summary.last_seq) {
       this.#setSummary(summary);

@@ -85,7 +85,10 @@ export class Rooms {
     return this.#rooms.get(name) ?? this.#request(name);
   }
 
-  /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
+  /**
+   * Replaces the rooms with those of a reloaded room list. `summaries` has the most recently active room first.
+   * Existing `Room` objects reload their data.
+   */
   reload(summaries: readonly Summary[]): void {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -96,7 +99,8 @@ export class Rooms {
         continue;
       }
       if (room.isWatched) {
-        // The overview may have missed the room, because it is too inactive or moved between two pages.
+        // Keep a room that has subscribers, and load it separately. The reloaded room list may omit a room that has
+        // been inactive for long, or whose rank changed while the list's pages were fetched.
         this.#rooms.set(room.name, room);
         void this.#reloadUnlisted(room);
       } else {
@@ -142,7 +146,8 @@ export class Rooms {
         this.#changed();
       }
     } else if (event.event === "message") {
-      // The room was too inactive to stay in memory. Load it; the response already reflects this message.
+      // The room is not in memory, because only the most active rooms are kept. Load it now. The response will already
+      // reflect this message.
       this.#request(name).catch(() => undefined);
     }
   }
@@ -176,7 +181,7 @@ export class Rooms {
     try {
       const summary = await this.#fetchSummary(name);
       if (!isCurrent()) {
-        // The request is obsolete: the user has left the room, or a new overview has been loaded.
+        // The request is obsolete, because the user has left the room or the whole room list has been reloaded.
         return await this.find(name);
       }
       this.#requests.delete(name);

@@ -6,8 +6,8 @@ import type { Message, Summary } from "../types.js";
 const MENTIONS_MAX = 100;
 
 /**
- * Returns the summary after a new message, following "Keep count" in docs/api/streams.md. A summary may already include
- * messages that the feed delivers later.
+ * Returns the room's summary after a new message, with the unread counts updated as described under "Keep count" in
+ * docs/api/streams.md. The summary may already include this message, because it can be newer than the feed.
  */
 export function withMessage(summary: Summary, message: Message, me: CurrentUser): Summary {
   const before = summary.last_message;
@@ -31,13 +31,19 @@ export function withMessage(summary: Summary, message: Message, me: CurrentUser)
   };
 }
 
-/** Applies a node's unread counts, unless they are older than the summary because the node is behind. */
+/**
+ * Applies the unread counts of a `read` event. They are ignored if they are older than the summary, which happens when
+ * the node that sent them is lagging.
+ */
 export function withRead(summary: Summary, event: EventOf<"read">["data"]): Summary {
   const { read, unread, mentions, last_seq, muted } = event;
   return last_seq < summary.last_seq ? summary : { ...summary, read, unread, mentions, last_seq, muted };
 }
 
-/** Applies a room event. Keeps `last_seq`, because messages are counted by their own events. */
+/**
+ * Applies a `room` event to the summary. It leaves `last_seq` unchanged, so that each `message` event that follows is
+ * still counted as new.
+ */
 export function withRoom(summary: Summary, event: EventOf<"room">["data"]): Summary {
   if ("deleted" in event) {
     return summary;

@@ -31,7 +31,10 @@ export class Timeline {
   readonly #changed: () => void;
   #messages: readonly StoredMessage[] = [];
   #loading: { pageKey: string; done: Promise<void> } | undefined;
-  /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
+  /**
+   * The events that arrived while a page of messages was loading. They are applied again afterwards, because the page
+   * may have been read before they happened.
+   */
   #buffered: MessageEvent[] = [];
 
   hasOlder = false;
@@ -59,7 +62,10 @@ export class Timeline {
     this.#changed();
   }
 
-  /** Stops appending new messages until the next page is loaded, because the feed has missed events. */
+  /**
+   * Stops appending new messages until the next page of messages is loaded. Call it when the feed has missed events,
+   * because appending would leave messages missing in between.
+   */
   detach(): void {
     this.hasNewer = this.isLoaded;
     this.#changed();
@@ -144,7 +150,7 @@ export class Timeline {
       this.#replace(message.thread, (root) => applyReply(root, message));
     }
     if (message.seq <= (this.#messages.at(-1)?.seq ?? 0)) {
-      // A page already contained this message, possibly in a newer version.
+      // A page of history that was loaded earlier already contained this message, possibly in a newer version.
       return;
     }
     if (this.isLoaded && !this.hasNewer) {

@@ -72,7 +72,10 @@ export class Quorate extends Store {
   readonly #timeouts: Timeouts;
   readonly #nodes: Nodes;
   readonly #transport: Transport;
-  /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
+  /**
+   * Where the session is stored. It is not used with `getJwt`, because the app then decides who the user is, and a
+   * stored session may belong to another user.
+   */
   readonly #storage: TokenStorage | undefined;
   #session: Session | undefined;
   /** True from `signOut()` until the next sign-in or `resume()`. */
@@ -226,13 +229,15 @@ export class Quorate extends Store {
   #request(method: Method, template: string, input: AnyInput, token: string | undefined): Request {
     const { path, query, body } = input;
     const headers: Record<string, string> = {};
-    // Never retry creating an incoming hook: the route takes no key, and a late attempt would replace the returned URL.
+    // Never retry creating an incoming webhook. The route takes no idempotency key, so a delayed earlier attempt could
+    // replace the URL that the retry returned.
     const isOnce = method === "post" && template === "/v1/rooms/{room}/incoming";
     if (body !== undefined) {
       headers["content-type"] = "application/json";
     }
     if (method === "get") {
-      // The node that responds may be behind the node that accepted this client's last write.
+      // Make a local read wait for this client's last write, because the node that responds may lag behind the node
+      // that accepted the write.
       if (query?.level === "local" && this.#lastWritePosition !== "") {
         headers["x-quorate-min-position"] = this.#lastWritePosition;
       }

@@ -8,11 +8,20 @@ import type { Transfer } from "./transfer.js";
 const GRACE_MS = 500;
 /** The largest `Request-Timeout-Ms` that nodes accept. */
 const REQUEST_TIMEOUT_MAX_MS = 60_000;
-/** Statuses that nodes send before looking up the idempotency key. They say nothing about an earlier attempt. */
+/**
+ * The HTTP statuses that nodes send before looking up the idempotency key. Such a response does not show whether an
+ * earlier attempt was applied.
+ */
 const CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
-/** Errors specific to one node. Their `Retry-After` is ignored, because it is longer than a failover takes. */
+/**
+ * Error codes that concern only one node. Their `Retry-After` header is ignored, because it asks for a longer pause
+ * than a failover takes.
+ */
 const NODE_SPECIFIC_CODES: readonly string[] = ["no_leader", "not_ready", "shutting_down"];
-/** The number of attempts whose transfer time extends the deadline. Later attempts count against the deadline. */
+/**
+ * The time that an attempt spends transferring a file is added to the call's deadline, for at most this many attempts.
+ * Later attempts do not extend the deadline.
+ */
 const TRANSFERS_MAX = 5;
 
 /** One logical request. Every attempt sends the same data, so it must be safe to repeat. */
@@ -127,7 +136,7 @@ export class Transport {
       }
       const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
       const budgetMs = Math.min(responseMs + pollMs, leftMs);
-      // This excludes `wait_ms`, which the node adds itself.
+      // The time-out to send to the node. It excludes `wait_ms`, because the node adds that itself.
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
@@ -224,14 +233,14 @@ export class Transport {
 }
 
 function nodeTimeMs(budgetMs: number): number {
-  // If little time is left, the node gets half of it.
+  // The node's time-out is `GRACE_MS` shorter than the client's, but at least half of it.
   const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
   return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
 }
 
 /**
- * Builds the error for a refusal. If an earlier attempt may have been applied, the outcome is `unknown`, unless the
- * node has checked the idempotency key.
+ * Builds the error for a request that a node refused. If an earlier attempt may have been applied, the outcome is
+ * `unknown`. The exception is a refusal that the node sent after it looked up the idempotency key.
  */
 function refusalError(request: Request, problem: Problem, uncertain: boolean): QuorateError {
   const isKeyed = "idempotency-key" in request.headers;

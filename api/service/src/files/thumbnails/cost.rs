@@ -44,7 +44,8 @@ pub(super) fn of_jpeg(jpeg: &[u8], (width, height): Size) -> u64 {
             _ => {}
         }
     }
-    // Phones append a second JPEG with one component, such as a depth map. Only the first scan matters to the decoder.
+    // The number of components in the first scan decides whether the decoder keeps all samples. Other scans in the file
+    // can mislead, because phones append a second JPEG with one component, such as a depth map.
     let keeps_samples = is_progressive || first_scan_components(jpeg).unwrap_or(scan_components_min) < components;
     u64::from(keeps_samples) * 2 * samples + u64::from(width) * JPEG_COLUMN_BYTES + copied
 }

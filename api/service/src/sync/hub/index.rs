@@ -1,5 +1,5 @@
-//! Tracks which users listen on this node and which rooms they are in. It does no IO; [`super`] passes it the store's
-//! changes.
+//! Tracks which users are listening for live events on this node and which rooms they are in. It does no IO; [`super`]
+//! passes it the store's changes.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -18,14 +18,14 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::event::EncodedEvent;
 
-/// The maximum number of changes queued for one listener; a batch of messages counts as one change. A listener that is
-/// further behind queries the state.
+/// The maximum number of store changes that are queued for one listener. A batch of messages counts as one change. A
+/// listener that falls further behind must catch up by querying the state.
 const STEPS_MAX: usize = 256;
 /// The maximum bytes queued for one listener. In the worst case, with the maximum number of listeners all stalled at
 /// different positions, the total is a few GiB. Usually the queues share the same event buffers.
 const QUEUE_BYTES_MAX: usize = 256 << 10;
-/// The maximum size of a change that is queued for listeners. They read a larger change from the state in pages. The
-/// largest single event fits.
+/// The maximum size of the events of one store change that is queued for listeners. If a change is larger, the
+/// listeners query the state for its events, in pages. The largest single event is within this limit.
 const STEP_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of users and memberships in the index, at 20 to 100 bytes each. Beyond it, users who are not
 /// listening are evicted.
@@ -41,7 +41,7 @@ pub(crate) struct LiveIndex {
     pub(super) _task: AbortOnDropHandle<()>,
 }
 
-/// The events that one change produces for one set of recipients.
+/// The events that one change to the store produces for one set of recipients.
 #[derive(Clone)]
 pub struct EventBatch {
     pub events: Arc<Vec<EncodedEvent>>,
@@ -112,7 +112,8 @@ struct LastActivity {
 struct IndexedUser {
     /// The user's rooms, sorted by id.
     rooms: Arc<Vec<RoomId>>,
-    /// The revision at which `rooms` was read. It may be newer than the position that the index had reached then.
+    /// The store revision at which `rooms` was read. It may be newer than the last revision that the index had applied
+    /// at that time.
     seen: Revision,
     senders: Vec<EventSender>,
 }
@@ -282,8 +283,9 @@ impl Index {
 
     /// Applies the store's changes to the index and sends their events to the listeners.
     pub(super) fn apply(&mut self, found: JournalSteps) {
-        // Events carry current content, which may have been written after a user left the room. `leaving` lists the
-        // users who leave a room later in the journal, and they must not get that room's events.
+        // Events carry a message's latest content, which may have been written after a user left the room. `leaving`
+        // lists the users who leave a room later in the store's journal of changes. They must not get that room's
+        // events.
         let JournalSteps {
             steps,
             mut leaving,
@@ -325,7 +327,7 @@ impl Index {
             }
             if let Touched::RoomDeleted { room } = touched {
                 // Remove the room's listeners, but keep the room in each member's list of rooms. A member who
-                // reconnects needs that entry to find this change and learn of the deletion.
+                // reconnects later learns of the deletion only if the room is still in that list.
                 self.listeners.remove(&room);
             }
         }
@@ -401,8 +403,8 @@ impl Index {
         users.map(|(user, _)| *user).collect()
     }
 
-    /// Sends an ephemeral event. A listener that is falling behind skips typing events. For other events its queue is
-    /// closed, so that it reloads presence.
+    /// Sends an event that is not stored, such as typing or presence. If a listener is falling behind, typing events
+    /// are dropped. For other events the listener's queue is closed, which makes it reload the current presence.
     pub(crate) fn emit_ephemeral(&mut self, to: Recipients, event: &'static str, data: Bytes) {
         let told = EventBatch {
             bytes: data.len(),
@@ -593,7 +595,7 @@ mod tests {
         take(&mut index, steps, at(46));
         let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 45, 46].map(at));
-        // The same holds if the leave is in a later page of the journal.
+        // The user also gets no room events if the entry for leaving the room is in a later page of the journal.
         index.apply(JournalSteps {
             steps: vec![message(47, 1), message(48, 3)],
             leaving: vec![(room, user)],

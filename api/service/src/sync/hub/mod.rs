@@ -1,9 +1,9 @@
-//! The hub of the user feed and the overview: everything that concerns one user, across all their rooms.
+//! The hub behind a user's event feed and the overview of their rooms. Both cover all the rooms of one user.
 //!
-//! On first use, a node starts to follow the store's journal, once for all listeners, and tracks which rooms they are
-//! in. So each event is read and encoded once and sent only to the users it concerns. Quiet rooms and rooms without
-//! listeners cost nothing. A reader that is behind, because it was offline or is slow, queries the state itself and
-//! becomes a listener when it has caught up.
+//! On first use, a node starts to read the store's journal of changes, once for all listeners, and tracks which rooms
+//! they are in. So each event is read and encoded once and sent only to the users it concerns. Quiet rooms and rooms
+//! without listeners cost nothing. A reader that is behind, because it was offline or is slow, queries the state itself
+//! and becomes a listener when it has caught up.
 //!
 //! Each protocol has its own hub, which queues events in that protocol's [`Encoding`]. `index` tracks the listeners.
 
@@ -33,21 +33,24 @@ use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, position_o
 
 /// The number of rooms per query while the index is first built.
 const ROOMS_AT_ONCE: usize = 10_000;
-/// The time without listeners or requests after which a node stops following the journal.
+/// The time without listeners or requests after which a node stops reading the store's journal of changes and drops the
+/// index of listeners.
 const IDLE_AFTER: Duration = Duration::from_secs(600);
 /// How often disconnected listeners are removed.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// The delay before retrying a query that the node was temporarily unable to answer.
 pub const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// How long a reader waits for the index's lock to get the position for a bookmark. After a time-out, its position
-/// advances only with a later bookmark.
+/// How long a feed waits for the index's lock to get the position for a bookmark, an event that only tells the client
+/// its current position. If this times out, the client's position advances only with a later bookmark.
 const POSITION_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 /// A reader that is this many revisions behind must catch up before it subscribes to live events. Otherwise those
 /// events would pile up in its queue meanwhile.
 const LISTEN_LAG_MAX: u64 = 1000;
-/// A reader that is more than this many revisions behind may scan its rooms instead of the journal, if that is cheaper.
+/// A feed reader that is more than this many revisions behind may catch up by scanning its user's rooms, if that is
+/// cheaper than reading the journal of all changes to the store.
 const ROOM_SCAN_LAG_MIN: u64 = 4096;
-/// A reader switches to scanning its rooms only if a page of the journal gave it fewer events than this.
+/// A feed reader switches from the store's journal of changes to scanning its user's rooms only if a page of the
+/// journal had fewer events for that user than this.
 const SPARSE_EVENTS_MAX: usize = 32;
 /// The estimated cost of scanning one room for changes, expressed as the number of journal entries that cost as much to
 /// read.
@@ -63,8 +66,8 @@ pub struct Hub {
     request_timeout: Duration,
     closing: CancellationToken,
     pub(super) encoding: Encoding,
-    /// The lock is held while the index reads new changes, so that no listener is added midway. `None` if no feed has
-    /// been requested yet, or for a long time.
+    /// The index of listeners. It is `None` until a feed is requested, and again after a long time without use. The
+    /// lock is held while the index reads new changes, so that no listener is added midway.
     live: Mutex<Option<LiveIndex>>,
 }
 
@@ -182,7 +185,8 @@ async fn lock_index_for<'a>(
         let mut is_known = false;
         if let Some(following) = &mut *state {
             if following.index.position.revision < reader.at_least {
-                // This node has applied the revision, so advance the index here instead of waiting for its task.
+                // This node has already applied `reader.at_least`, so advance the index here instead of waiting for the
+                // index's background task.
                 if let Progress::Lost = following.step(hub, deadline).await? {
                     *state = None;
                 }
@@ -208,10 +212,11 @@ async fn lock_index_for<'a>(
         }
         let is_begun = state.is_some();
         drop(state);
-        // Reading the memberships also refuses callers that have no feed, before the index is built for them.
+        // Read the user's room memberships first. That read refuses a caller who has no user feed, so such a caller
+        // never causes the index to be built.
         learnt = Some(memberships(hub, reader, deadline).await?);
         if !is_begun {
-            // After a time-out the index is still built, for later requests.
+            // If this request times out, the index is still built in the background, so that later requests can use it.
             let _ = tokio::time::timeout_at(deadline.into(), begin(hub)).await;
         }
     }
@@ -254,7 +259,8 @@ pub async fn catch_up(
         let behind = through.0 - after.revision.0;
         let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && behind < LISTEN_LAG_MAX);
         let ear = listens.then(|| index.listen(user));
-        // If the reader has seen only part of a revision, that revision must be included.
+        // One revision can have several events. If the reader has seen only some of them, the search for changed rooms
+        // must include that revision.
         let since = match after.index {
             Position::WHOLE => after.revision,
             _ => Revision(after.revision.0.saturating_sub(1)),
@@ -297,7 +303,8 @@ pub async fn catch_up(
     let Some(mut page) = ask(after, None).await? else {
         return Ok(None);
     };
-    // Little in the journal concerns this reader, so scan its changed rooms instead.
+    // Few entries in the store's journal of changes concern this user, so scan only those of the user's rooms that have
+    // changed.
     if let Some(changed) = changed
         && page.more
         && page.news.len() < SPARSE_EVENTS_MAX
@@ -312,7 +319,8 @@ pub async fn catch_up(
     Ok(Some(CatchUp { page, receiver: ear }))
 }
 
-/// Returns the position at which the feed continues, and the reader's rooms, newest message first.
+/// Returns the reader's rooms, starting with the one that has the newest message, and the position from which the event
+/// feed continues after this list.
 pub async fn recent(
     hub: &Arc<Hub>,
     reader: &Reader<'_>,
@@ -337,7 +345,7 @@ pub async fn emitted_position(hub: &Hub) -> Option<Position> {
 enum Progress {
     Behind,
     CaughtUp,
-    /// The journal does not cover the index's position, so the index must be rebuilt.
+    /// The store's journal of changes does not cover the index's position, so the index must be rebuilt.
     Lost,
 }
 
@@ -369,8 +377,8 @@ impl LiveIndex {
     }
 }
 
-/// Builds the index and starts following the journal. It runs in its own task, so that it completes even if the request
-/// is dropped.
+/// Builds the index and starts reading the store's journal of changes to keep it up to date. The work runs in its own
+/// task, so that it completes even if the request is dropped.
 async fn begin(hub: &Arc<Hub>) {
     let hub = Arc::clone(hub);
     let begun = tokio::spawn(async move {
@@ -395,7 +403,8 @@ async fn begin(hub: &Arc<Hub>) {
 
 async fn read_all(hub: &Hub) -> Result<Index, ReplicaError> {
     let deadline = || Instant::now() + hub.request_timeout;
-    // Read the position first, so that the journal covers rooms that change while they are listed.
+    // Read the store's position before listing the rooms. The index then replays all changes from that position, so it
+    // misses none that happen during the listing.
     let position = position_of(&hub.replica.ask(Caller::Root, GetPosition, local(deadline())).await?);
     let mut rooms: Vec<Activity> = Vec::new();
     loop {

@@ -24,7 +24,8 @@ use crate::http::request::Call;
 use crate::http::{checks, headers, response_budget};
 use crate::routes::bus::changes;
 
-/// Takes the next deliveries. It peeks first, and proposes a command only if there is something to take.
+/// Fetches the next deliveries for a member of a consumer group. It first checks with a read whether there are any, and
+/// only then proposes the command that takes them.
 pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     let wire::Next { max, wait_ms } = call.json_or_default()?;
     let (max, wait_ms) = (changes::parse_count("max", max.map(u64::from))?, wait_ms.unwrap_or(0));

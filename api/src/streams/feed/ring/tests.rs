@@ -71,7 +71,7 @@ fn nothing_is_handed_out_while_something_newer_is_known() {
         Lookup::UpToDate,
         "it queried the state itself"
     );
-    // In the middle of a batch, its revision is incomplete.
+    // A revision with several changes is incomplete while the cache holds only some of them.
     let (half, whole) = (Position { index: 2, ..at(4) }, at(4));
     ring.extend(at(3), encode("hall", vec![change(half)]), half, true, at(3))
         .unwrap();
@@ -79,7 +79,7 @@ fn nothing_is_handed_out_while_something_newer_is_known() {
     ring.extend(half, encode("hall", vec![change(whole)]), whole, false, at(3))
         .unwrap();
     assert!(matches!(ring.lookup(at(3), Revision(4)), Lookup::Pieces { .. }));
-    // The ring is also incomplete after a truncated query, regardless of the latest known revision.
+    // The cache is also out of date after a truncated query, regardless of the latest known revision.
     let more = encode("hall", room_changes(5..=6));
     ring.extend(whole, more, at(6), true, whole).unwrap();
     assert_eq!(

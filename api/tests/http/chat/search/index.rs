@@ -53,7 +53,8 @@ async fn a_partly_built_index_reports_incomplete_results_and_misses_no_change() 
     let half = ask(&node, "root", "tea").await;
     assert_eq!((marked(&half).len(), &half["complete"]), (5, &json!(false)));
 
-    // Change messages before and after the point that indexing has reached, and more of them than fit in one step.
+    // Change both messages that are already indexed and messages that are not. Make more changes than the index
+    // processes in one batch.
     for room in ["hall", "den"] {
         change(
             &node,

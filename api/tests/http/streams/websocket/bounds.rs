@@ -242,7 +242,8 @@ async fn partial_frames_count_against_the_body_budget() {
     other.assert_alive().await;
 }
 
-/// The budget for large requests covers one such frame and its buffer, but not a second buffer.
+/// The memory budget for large requests covers one long frame and its read buffer, but not a second buffer. So each
+/// socket must free its buffer before the next socket's frame fits.
 #[tokio::test]
 async fn a_socket_gives_the_buffer_of_a_long_frame_back() {
     let node = TestServer::start(|limits| limits.bodies_bytes_max = 600 << 10).await;

@@ -53,8 +53,8 @@ async fn one_socket_sends_and_follows() {
     assert_eq!(event(&mut other).await.1, received["data"]);
 }
 
-/// Each page of the backlog fills the caller's share of the response budget, so the next page can only be read after a
-/// socket has released its share.
+/// Each batch of missed events uses up the caller's part of the memory budget for responses. So a socket can read its
+/// next batch only after the previous batch, on any of the sockets, has been sent.
 #[tokio::test]
 async fn sockets_with_a_backlog_take_turns_and_get_all_of_it() {
     let node = TestServer::start(|limits| limits.answers_bytes_max = 1 << 20).await;

@@ -94,7 +94,8 @@ async fn a_folder_marker_is_deleted_with_its_backup() {
     let (cluster, store) = start().await;
     let first = backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
     let folder = store.root.join("backups/chat").join(&first);
-    // This server does not list folder markers, so fake the listing that follows the deletion of the last file.
+    // A folder marker is the empty object `FOLDER/`. This server does not list such objects, so fake the listing that
+    // follows the deletion of the folder's last file.
     let marker = format!(
         "<ListBucketResult><Contents><Key>chat/{first}/</Key><Size>0</Size>\
          <LastModified>2020-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>"

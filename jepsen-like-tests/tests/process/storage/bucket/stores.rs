@@ -32,8 +32,8 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
     let first = backup_name(&quorate(&cluster, &old, 0).await.stdout);
     cluster.create_room(1, "later").await.unwrap();
     let second = backup_name(&quorate(&cluster, &old, 0).await.stdout);
-    // The last release did not find earlier backups under such a prefix, so a wrong clock could put the names out of
-    // order.
+    // The previous release did not find its earlier backups under a prefix with special characters. With a wrong clock,
+    // it could therefore give a backup a name that sorts out of order.
     let misnamed = "quorate-20550505T050505Z";
     std::fs::rename(escaped.join(first), escaped.join(misnamed)).unwrap();
 

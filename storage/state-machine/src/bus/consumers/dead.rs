@@ -67,7 +67,8 @@ fn remove<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut W
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Requeue {
     pub queue: Queue,
-    /// The changes to requeue. `None` means the oldest dead letters, as many as fit in the window.
+    /// The changes to requeue. `None` means the oldest dead letters, as many as fit within the queue's limit of pending
+    /// changes.
     pub positions: Option<Vec<Position>>,
 }
 

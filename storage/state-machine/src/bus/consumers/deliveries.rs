@@ -25,17 +25,19 @@ use crate::ids::{Position, Revision};
 pub const DELIVERIES_MAX: u32 = 1000;
 /// The maximum length of each list in a `SettleDeliveries`.
 const SETTLED_MAX: usize = super::PENDING_MAX;
-/// The maximum number of revisions that one `TakeDeliveries` command scans. The scan runs in apply, so it delays the
-/// writes behind it.
+/// The maximum number of revisions that one `TakeDeliveries` command scans. The scan runs while the log entry is
+/// applied, so it delays the writes behind it.
 pub(crate) const TAKE_SCAN_MAX: usize = 1024;
-/// If a `Peek` query finds no wanted change in this many revisions, it asks for a `TakeDeliveries` command anyway. That
-/// command advances the queue's cursor, so the next query starts after those revisions.
+/// If a `Peek` query scans this many revisions and finds no change that matches the queue's filter, it asks for a
+/// `TakeDeliveries` command anyway. That command advances the queue's cursor, so the next query starts after those
+/// revisions.
 const PEEK_SCAN_MAX: usize = 128;
 /// A `Peek` query also asks for a `TakeDeliveries` command if it skipped this many revisions without reading them. This
 /// is less than the interval between two wake-ups of a waiting queue, so every wake-up advances the queue's cursor.
 const SKIPPED_REVISIONS_MAX: u64 = changes::WAKE_INTERVAL_REVISIONS / 2;
-/// A `Peek` query also asks for a `TakeDeliveries` command if the unwanted changes after the queue's cursor are this
-/// old. Otherwise the journal would be trimmed past the cursor, and the queue would report lost changes.
+/// A `Peek` query also asks for a `TakeDeliveries` command if the changes after the queue's cursor are this old, even
+/// if none matches the queue's filter. Otherwise the journal of changes would be trimmed past the cursor, and the queue
+/// would report lost changes.
 const SKIPPED_AGE_MS_MAX: u64 = 60_000;
 
 /// Leases the next changes of a queue.
@@ -62,7 +64,8 @@ impl Rules for TakeDeliveries {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: BUS,
         long: true,
-        // The command needs no extra disk space, because it overwrites the queue's existing window row.
+        // The command needs no extra disk space, because it overwrites the existing row with the queue's pending
+        // changes.
         frees_space: true,
     };
 
@@ -133,7 +136,8 @@ fn lost_of(window: &WindowRow, taker: u128) -> Option<Lost> {
     window.lost.filter(|(_, told)| *told == taker).map(|(lost, _)| lost)
 }
 
-/// Returns the queue and its window, if the caller may take its deliveries.
+/// Returns the queue's settings and its window (its cursor and unacknowledged changes), if the caller may take its
+/// deliveries.
 fn open<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
@@ -147,8 +151,8 @@ fn open<V: View + ?Sized>(
     Ok((row, window))
 }
 
-/// Reads the feed into the window until `wanted` changes are ready. Returns `None` if the journal does not reach back
-/// to the cursor.
+/// Adds changes from the change feed to the queue's pending changes (`window`), until `wanted` of them can be
+/// delivered. Returns `None` if the changes right after the queue's cursor are no longer stored.
 fn fill<V: View + ?Sized>(
     read: &Reader<'_, V>,
     row: &QueueRow,
@@ -225,8 +229,8 @@ impl Rules for SettleDeliveries {
     }
 }
 
-/// Checks whether a take is worth proposing. [`changes::GetFollowerTopics`] gives the topics that signal when to check
-/// again.
+/// Checks whether it is worth proposing a `TakeDeliveries` command for the queue. [`changes::GetFollowerTopics`] gives
+/// the topics that signal when to check again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peek {
     pub queue: Queue,
@@ -240,7 +244,7 @@ pub struct Peek {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Peeked {
     Take,
-    /// Wait for a write, but no longer than `due_in_ms`.
+    /// There is nothing to deliver now. Check again after a write, or after `due_in_ms` at the latest.
     Wait {
         due_in_ms: Option<u64>,
     },

@@ -99,7 +99,7 @@ pub struct ListQueues {
 impl TypedQuery for ListQueues {
     type Answer = ListPage<QueueInfo>;
 
-    /// The query reads the pending changes of every listed queue.
+    /// Returns true, because the query reads the pending changes of every listed queue.
     fn may_take_long(&self) -> bool {
         true
     }

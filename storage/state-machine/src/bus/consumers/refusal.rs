@@ -7,7 +7,8 @@ use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Stop};
 use crate::ids::Position;
 
-/// A refusal that concerns a queue or an incoming hook. Tags are never reused, and a variant's fields never change.
+/// The reason why a request about a consumer group, a hook or an incoming hook was refused. The value is stored, so
+/// variant tags are never reused, and a variant's fields never change.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum QueueRefusal {
     NoQueue {

@@ -117,16 +117,16 @@ struct Lease {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 struct Lane {
-    /// The lane's changes, sorted by position. Never empty.
+    /// The pending changes of one room, sorted by their position in the feed. Never empty.
     pending: Vec<Pending>,
-    /// The lease on the lane. It exists while any delivery is outstanding.
+    /// The consumer's lease on this room's changes. It exists while any delivery is outstanding.
     lease: Option<Lease>,
     retry_at_ms: u64,
 }
 
 impl Lane {
-    /// Returns how many changes the lane can deliver now. A change that has failed is delivered alone, so that its next
-    /// failure is not counted against other changes.
+    /// Returns how many of this room's changes can be delivered now. A change that has failed is delivered alone, so
+    /// that its next failure is not counted against other changes.
     fn ready_count(&self, now_ms: u64) -> usize {
         if self.lease.is_some() || self.retry_at_ms > now_ms {
             return 0;
@@ -134,8 +134,8 @@ impl Lane {
         self.pending.iter().take_while(|it| it.failures == 0).count().max(1)
     }
 
-    /// Counts a failure of one delivery and cancels the later deliveries in the lane. Removes and returns the change if
-    /// it has no attempts left.
+    /// Counts a failure of one delivery and cancels the later deliveries of the same room. Removes and returns the
+    /// change if it has no attempts left.
     fn fail(&mut self, place: usize, reason: Option<String>, attempts_max: u32) -> Option<Pending> {
         self.pending[place..].iter_mut().for_each(|it| it.outstanding = None);
         let failed = &mut self.pending[place];
@@ -152,9 +152,9 @@ impl Lane {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct WindowRow {
-    /// Every wanted change up to this position is pending, acknowledged or a dead letter.
+    /// Every change up to this position that matches the queue's filter is pending, acknowledged or a dead letter.
     pub(super) cursor: Position,
-    /// One lane per room. The key `None` holds the changes that have no room.
+    /// The pending changes, in one list per room. The key `None` holds the changes that have no room.
     lanes: BTreeMap<Option<RoomId>, Lane>,
     last_number: u64,
     pub(super) runner: Option<Runner>,
@@ -193,14 +193,14 @@ impl WindowRow {
         self.lanes.values().map(|lane| lane.ready_count(now_ms)).sum()
     }
 
-    /// Returns the earliest time at which a lane's retry delay or lease ends.
+    /// Returns the earliest time at which the retry delay or the lease of any room's changes ends.
     pub(super) fn due_ms(&self) -> Option<u64> {
         let due = |lane: &Lane| lane.lease.map_or(lane.retry_at_ms, |lease| lease.until_ms);
         self.lanes.values().map(due).filter(|due| *due < u64::MAX).min()
     }
 
-    /// Adds a change unless it is already pending. Returns whether it was added and can be delivered now. It cannot if
-    /// its room's lane is leased, waits for a retry, or begins with a change that has failed.
+    /// Adds a change unless it is already pending. Returns whether it was added and can be delivered now. It cannot be
+    /// delivered if earlier changes of its room are leased or wait for a retry, or if the first of them has failed.
     pub(super) fn insert(&mut self, item: Item, now_ms: u64) -> bool {
         let lane = self.lanes.entry(item.room()).or_default();
         let by_position = |it: &Pending| sort_key(it.item.position);
@@ -218,7 +218,7 @@ impl WindowRow {
         lane.lease.is_none() && lane.retry_at_ms <= now_ms && lane.pending[0].failures == 0
     }
 
-    /// Leases up to `max` changes, starting with the lane that has the oldest change.
+    /// Leases up to `max` changes, starting with the room that has the oldest pending change.
     pub(super) fn lease(&mut self, max: usize, taker: u128, now_ms: u64, until_ms: u64) {
         let mut lanes: Vec<&mut Lane> = self.lanes.values_mut().collect();
         lanes.sort_by_key(|lane| sort_key(lane.pending[0].item.position));
@@ -297,7 +297,7 @@ impl WindowRow {
         self.prune_lanes();
     }
 
-    /// Fails the given deliveries. If several are in one lane, only the first counts as failed and the rest are
+    /// Fails the given deliveries. If several belong to one room, only the first counts as failed and the rest are
     /// cancelled. Returns the changes that have become dead letters.
     pub(super) fn nack(&mut self, nacks: &BTreeMap<u64, &Nack>, now_ms: u64, attempts_max: u32) -> Vec<Pending> {
         let mut dead = Vec::new();
@@ -314,7 +314,8 @@ impl WindowRow {
         dead
     }
 
-    /// Cancels deliveries that were never sent, and the later deliveries in their lanes. They do not count as attempts.
+    /// Cancels deliveries that were never sent, and the later deliveries of the same rooms. They do not count as
+    /// attempts.
     pub(super) fn cancel(&mut self, numbers: &BTreeSet<u64>) {
         for lane in self.lanes.values_mut() {
             let from_first = lane.pending.iter_mut().skip_while(|it| !is_among(it, numbers));
@@ -336,7 +337,7 @@ impl WindowRow {
         self.prune_lanes();
     }
 
-    /// Ends the retry delays of all lanes.
+    /// Ends the retry delays of all rooms, so that their failed changes can be delivered again at once.
     pub(crate) fn clear_retry_delays(&mut self) {
         self.lanes.values_mut().for_each(|lane| lane.retry_at_ms = 0);
     }

@@ -161,7 +161,8 @@ pub(super) fn can_grant(row: &LockRow, mode: LockMode) -> bool {
         }
 }
 
-/// Returns the token for the next grant. Starts a new revision if the current one has already granted this lock.
+/// Returns the fencing token for the next grant. Tokens are derived from revisions, so this starts a new revision if
+/// the current one has already granted this lock.
 pub(super) fn next_token<V: View>(context: &mut Context<'_, V>, id: LockId, row: &LockRow) -> FencingToken {
     if token(context) == row.last_token {
         context.touch(Touched::Lock { lock: id });
@@ -172,8 +173,8 @@ pub(super) fn next_token<V: View>(context: &mut Context<'_, V>, id: LockId, row:
 
 fn token<V: View>(context: &Context<'_, V>) -> FencingToken {
     let rev = match is_planted(Bug::TokenResetOnRestart) {
-        // The planted bug derives the token from the wall clock. The value grows with the time, and within one
-        // millisecond it grows with the revision.
+        // A deliberate bug, which only tests can enable. With it, the leader puts the time for which it has led into
+        // `wall_ms`, and the token is derived from that time. Within one millisecond the token grows with the revision.
         true => Revision((context.wall_ms << 20) + (context.rev.0 & 0xf_ffff)),
         false => context.rev,
     };

@@ -14,20 +14,20 @@ use crate::ids::{LockId, Revision, SpaceId};
 use crate::limits::LOCK_WAITERS_LISTED_MAX;
 use crate::names;
 
-/// A [`Lock`] with its sharers and its most recent break.
+/// A [`Lock`] with its shared holders, and the details of the last time that it was forcibly taken from its holders.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FullLock {
     pub lock: Lock,
-    /// The sharers in the order of their grants, at most [`SHARERS_LISTED_MAX`] of them.
+    /// The shared holders in the order of their grants, at most [`SHARERS_LISTED_MAX`] of them.
     pub sharers: Vec<LockHolder>,
-    /// The total number of sharers, including those not listed.
+    /// The total number of shared holders, including those not listed.
     pub sharer_count: u32,
     /// The requested mode of each waiter in `lock.queue`.
     pub modes: Vec<LockMode>,
     pub broken: Option<LockBroken>,
 }
 
-/// Reads a lock with its sharers. Watch [`crate::Topic::lock`] to wait for a change.
+/// Reads a lock with its shared holders. Watch [`crate::Topic::lock`] to wait for a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFullLock {
     pub lock: String,
@@ -49,7 +49,7 @@ impl TypedQuery for GetFullLock {
     }
 }
 
-/// Lists locks with their sharers, ordered by name.
+/// Lists locks with their shared holders, ordered by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListFullLocks {
     pub after: Option<String>,
@@ -59,7 +59,7 @@ pub struct ListFullLocks {
 impl TypedQuery for ListFullLocks {
     type Answer = ListPage<FullLock>;
 
-    /// The query reads the sharers and waiters of every listed lock.
+    /// Returns true, because the query reads the shared holders and waiters of every listed lock.
     fn may_take_long(&self) -> bool {
         true
     }
@@ -104,7 +104,7 @@ pub struct ListLocks {
 impl TypedQuery for ListLocks {
     type Answer = ListPage<Lock>;
 
-    /// The query reads the waiters of every listed lock.
+    /// Returns true, because the query reads the waiters of every listed lock.
     fn may_take_long(&self) -> bool {
         true
     }
@@ -189,7 +189,7 @@ fn page(
     let lock = |_: &[u8], value: &[u8]| {
         let LockNameRow { lock } = LockNameRow::from_bytes(value)?;
         let mut lock = view(read, system, lock)?;
-        // Omit the sharers' data, which could make a page as large as 200 MB.
+        // Omit the data that shared holders have attached, which could make one page of the list as large as 200 MB.
         lock.sharers.iter_mut().for_each(|sharer| sharer.data = None);
         Ok(Some(lock))
     };
@@ -209,7 +209,8 @@ fn view<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId) 
         })
     };
     let first = sharing::first(read, id, &row, SHARERS_LISTED_MAX)?;
-    // Sharers that are not listed are counted until they are swept, even if they have expired.
+    // Shared holders beyond the listed ones are not read. So they are counted until their rows are deleted, even if
+    // they have expired.
     let not_shown = row.sharers.0.count - first.len() as u32;
     let sharers: Vec<LockHolder> = first.into_iter().filter_map(live).collect();
     let modes = queue.iter().map(|(_, waiter)| waiter.mode()).collect();

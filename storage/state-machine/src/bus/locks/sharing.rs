@@ -76,7 +76,8 @@ pub(crate) struct SharerSinceRow {
     token: FencingToken,
 }
 
-/// Removes an expired sharer. The same sweep may already have removed it together with another sharer.
+/// Removes an expired shared holder. The holder may already be gone, because the same cleanup command may have removed
+/// it together with another one.
 pub(crate) fn expire_sharer<V: View>(
     context: &mut Context<'_, V>,
     id: LockId,
@@ -179,8 +180,8 @@ pub(super) fn remove<V: View>(context: &mut Context<'_, V>, lock: LockId, row: &
     context.wake(Topic::Lock(lock));
 }
 
-/// Removes just enough expired sharers to know whether any sharer is left, and whether another one fits. The sweep
-/// removes the rest.
+/// Removes just enough expired shared holders to know whether any holder is left, and whether another one fits. The
+/// periodic cleanup (`Tick`) removes the rest.
 pub(super) fn remove_expired<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
     let now_ms = context.now_ms();
     if row.sharers.0.count == SHARERS_MAX {

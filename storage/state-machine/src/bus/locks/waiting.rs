@@ -45,8 +45,9 @@ impl Rules for AbandonLock {
     }
 }
 
-/// Removes a bounded number of the waiters that came through `node`, except those of the run `except`. Root only: the
-/// leader proposes it when the node is gone, and the node itself after a restart.
+/// Removes a bounded number of the lock waiters whose requests came through `node`. Keeps those that came through the
+/// process `except` of that node. Root only: the leader proposes it when the node is gone, and the node itself after a
+/// restart.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DropWaiters {
     pub node: u64,
@@ -69,7 +70,8 @@ impl Rules for DropWaiters {
     }
 }
 
-/// Removes a waiter whose deadline has passed. The same sweep may already have granted or removed it.
+/// Removes a waiter whose deadline has passed. The same cleanup command may already have granted it the lock or removed
+/// it.
 pub(crate) fn expire_waiter<V: View>(context: &mut Context<'_, V>, id: LockId, since: Revision) -> Result<(), Stop> {
     let Some(waiter) = context.read().row(at::Waiter { lock: id, since })? else {
         return Ok(());

@@ -40,8 +40,8 @@ impl TypedQuery for GetFile {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ReadableFile, Stop> {
         let file = self.file;
         let row = read.row(at::File { file })?.ok_or(Refusal::NoFile { file })?;
-        // If root reads on behalf of a link's creator, check access with a separate caller value, so that this read is
-        // not audited. The link was audited when it was created.
+        // If root reads on behalf of the user who created a download link, check access with a separate caller value,
+        // so that this read is not written to the audit log. The creation of the link was already audited.
         let other = match self.on_behalf_of.filter(|_| who.is_root()) {
             None => None,
             Some(UserId::ROOT) => Some(who.clone()),
@@ -69,7 +69,7 @@ impl TypedQuery for GetFile {
     }
 }
 
-/// Returns whether the caller may read the file. Flags the read for the audit only if it needed admin rights.
+/// Returns whether the caller may read the file. Marks the read for the audit log only if it needed admin rights.
 pub(super) fn may_read<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
@@ -102,7 +102,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
     {
         let room = at::FileRoom::decode(&key)?.room;
-        // Skip a deleted room. It stays in the file's list of rooms until the file sweep removes it.
+        // Skip a deleted room. It stays in the file's list of rooms until a `SweepFiles` command removes it.
         let Some(room) = read.row(at::Room { room })? else {
             continue;
         };

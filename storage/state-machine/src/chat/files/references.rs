@@ -122,7 +122,8 @@ pub(super) fn release_from_room<V: View>(
     Ok(())
 }
 
-/// Queues a deleted room for the sweep, which releases its files. There may be too many to release here.
+/// Queues a deleted room, so that later `SweepFiles` commands remove its references to files. There may be too many
+/// references to remove here.
 pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let range = KeyGroup::of::<at::RoomFile>(room).range(context.space);
     if context.version >= FILES && !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {

@@ -9,8 +9,8 @@ use crate::engine::view::View;
 use crate::entity::{Message, MessageRef};
 use crate::ids::{Epoch, Revision, RoomId, Seq, SpaceId, UserId};
 
-/// The maximum number of feed events that [`StoredPage::edited_since`] scans. Most events are joins, leaves and
-/// reactions. At the limit, it assumes that a message was edited.
+/// The maximum number of room events that [`StoredPage::edited_since`] scans. Most events are joins, leaves and
+/// reactions. If the scan reaches the limit, that method assumes that a message was edited.
 const EVENTS_SCANNED_MAX: usize = 32;
 
 /// Receives a page of history. The caller's permission to read it has already been checked.
@@ -141,7 +141,8 @@ impl<'a> StoredPage<'a> {
     }
 }
 
-/// Calls `visit` for up to `limit` messages starting at `from`, without copying them. A gap is reported as corruption.
+/// Calls `visit` for up to `limit` messages starting at `from`, without copying them. A missing sequence number is
+/// reported as corruption.
 pub(crate) fn visit_messages(
     view: &dyn View,
     space: SpaceId,

@@ -27,10 +27,10 @@ const CHANGES_MAX: usize = 8192;
 /// The limit on the messages and users that one query examines. The query finishes the message that reaches the limit,
 /// and the next query continues after it.
 const CHECKS_MAX: usize = 8192;
-/// A batch that would cause more notifications than this notifies only of its mentions and its last message. Otherwise
-/// it would delay all other notifications.
+/// If a batch of messages would cause more notifications than this, only its mentions and its last message cause any.
+/// Otherwise the batch would delay all other notifications.
 const BATCH_NOTIFICATIONS_MAX: u64 = 10_000;
-/// Older messages are skipped, so that a node that has fallen behind catches up.
+/// Messages older than this cause no notifications, so that a node that has fallen behind catches up.
 const AGE_MS_MAX: u64 = 60 * 60 * 1000;
 /// The maximum length of a notification's text and title. Even with every character escaped, a notification fits the 4
 /// KiB limit of web push.
@@ -171,7 +171,8 @@ impl TypedQuery for GetNotices<'_> {
 pub struct ImportedReplyRow {}
 
 pub(crate) fn mark_imported_reply<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
-    // Without devices no marker is needed, because a device is never notified of messages older than itself.
+    // If no user has a push device, the reply needs no marker, because a device is never notified of messages older
+    // than itself.
     if has_devices(&*context.state, context.space)? {
         context.put(at::ImportedAnswer { room, seq }, &ImportedReplyRow {});
     }

@@ -11,7 +11,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::{self, Touched};
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
 
-/// The maximum number of journal rows that are read from one view.
+/// The maximum number of rows of the journal of changes that are read from one view of the state.
 const ROWS_AT_ONCE: usize = 256;
 
 /// Identifies a message. Ids sort in the same order as the messages' keys.
@@ -84,8 +84,8 @@ pub struct RoomTextChanges {
 }
 
 impl TextChanges {
-    /// Extends the range by whole log entries, until `count` reaches `count_max`. Returns false if the journal does not
-    /// reach back to the end of the range.
+    /// Reads further changes from the journal and adds them, in whole log entries, until `count` reaches `count_max`.
+    /// Returns false if the journal no longer has the changes right after `self.through`.
     pub fn read_on(&mut self, view: &dyn View, space: SpaceId, count_max: u64) -> Result<bool, Fatal> {
         let after = self.through;
         if journal::start(view, space)?.is_none_or(|start| after < start) {
@@ -129,8 +129,8 @@ impl TextChanges {
                 }
                 self.count += 1;
             }
-            // In both cases messages may have been removed. Retention writes `Unread` to the journal whenever it trims
-            // a room.
+            // In both cases messages may have been removed: whenever a room's retention limit removes messages,
+            // `Unread` is written to the journal of changes.
             Touched::Unread { room, .. } | Touched::RoomDeleted { room } => {
                 self.rooms.entry(room).or_default().may_be_cut = true;
                 self.count += 1;

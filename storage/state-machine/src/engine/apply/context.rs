@@ -51,7 +51,7 @@ pub(crate) struct RequestInfo {
     pub(crate) request_id: String,
 }
 
-/// The effects of a successful command, which `apply` still has to store or pass on.
+/// The effects of a successful command, which the function `apply` still has to store or pass on.
 pub(crate) struct Effects {
     pub(crate) system: SystemRow,
     pub(crate) changed: bool,
@@ -179,7 +179,8 @@ impl<'a, V: View> Context<'a, V> {
         self.persists_clock = true;
     }
 
-    /// Clears the request's conditions after they were checked, so that they do not apply to later steps.
+    /// Clears the request's conditions, such as `If-Match`, after they were checked. Later parts of the command, such
+    /// as the operations of a transaction, then do not check them again.
     pub(crate) fn drop_conditions(&mut self) {
         self.conditions = Conditions::default();
     }
@@ -213,7 +214,7 @@ impl<'a, V: View> Context<'a, V> {
         self.put_invisible(key, row);
     }
 
-    /// Writes a bookkeeping row. Clients see no change, so the write takes no revision.
+    /// Writes an internal bookkeeping row. Clients see no change, so the write does not increase the store's revision.
     pub(crate) fn put_invisible<'k, K: RowKey<'k>>(&mut self, key: K, row: &K::Row) {
         let value = row.to_bytes();
         assert!(
@@ -267,7 +268,8 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Records a change in the journal, for changes that have no room event.
     pub(crate) fn touch(&mut self, what: Touched) {
-        // Skip consecutive duplicates. They occur when the expiry sweep changes the same lock several times in a row.
+        // Skip consecutive duplicates. They occur when the removal of expired items changes the same lock several times
+        // in a row.
         if self.emitted.touched.last() != Some(&(self.rev, what)) {
             self.emitted.touched.push((self.rev, what));
         }
@@ -289,8 +291,8 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Emits an event to the room's watchers and stores it in the room's feed for later readers.
     ///
-    /// A revision has at most one event per room. It never has both a feed event and new messages in the same room,
-    /// because a position inside a revision counts either feed events or messages.
+    /// A revision has at most one event per room. It never has both such an event and new messages in the same room,
+    /// because a reader's position inside a revision has only one index, which counts either events or messages.
     pub(crate) fn emit_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
         debug_assert!(
             self.emitted

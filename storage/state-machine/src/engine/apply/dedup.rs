@@ -31,7 +31,7 @@ pub(super) struct NewKey {
     caller: UserId,
     key: String,
     fingerprint: u128,
-    /// The expiry time of an old record under this key that has expired but has not been swept yet.
+    /// The expiry time of an old record under this key that has expired but has not been deleted yet.
     replaces_ms: Option<u64>,
 }
 
@@ -295,7 +295,7 @@ mod tests {
         let refused = apply(&mut memory, 1, "new");
         assert_eq!(refused.response.unwrap_err().code, Code::RateLimited);
         assert!(memory == before);
-        // A recorded key is still replayed, and frees a slot when it expires.
+        // Even while the table is full, a recorded key is replayed. When that key expires, there is room for a new one.
         assert!(apply(&mut memory, DEDUP_TTL_MS - 1, "old").replayed);
         assert!(memory == before);
         let outcome = apply(&mut memory, DEDUP_TTL_MS, "new");

@@ -35,11 +35,11 @@ pub(crate) fn reschedule<V: View>(
     context.delete_invisible(at::Expiry { at_ms: from_ms, what });
     context.put_invisible(at::Expiry { at_ms, what }, &ExpiryRow {});
     context.persist_clock();
-    // A shorter ttl can make the item due earlier than before.
+    // A shorter ttl can make the item expire earlier than before, so the next cleanup may have to run earlier.
     schedule_sweep(context, at_ms)
 }
 
-/// Schedules the next sweep for `at_ms` at the latest.
+/// Makes the next removal of expired items (`Tick`) due at `at_ms` at the latest.
 fn schedule_sweep<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop> {
     let timers = context.timers()?;
     if timers.next_ms.is_none_or(|next| at_ms < next) {
@@ -49,8 +49,8 @@ fn schedule_sweep<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(
     Ok(())
 }
 
-/// Removes an item from the expiry queue. The next sweep stays scheduled, because an empty sweep is cheaper than
-/// searching for the next item here.
+/// Removes an item from the expiry queue. The next `Tick` command stays scheduled, because a `Tick` that finds nothing
+/// is cheaper than searching for the next item here.
 pub(crate) fn unset<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) {
     context.delete(at::Expiry { at_ms, what });
 }
@@ -109,7 +109,8 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
             }
         }
     }
-    // Scan again, because the sweep may have added items to the queue, or removed waiters that got their lock.
+    // Scan again for the next expiry time. Handling the expired items may have added items to the queue, or removed
+    // waiters that got their lock.
     let next_ms = due.first().map_or(next_ms, |(at_ms, _)| *at_ms);
     let next_ms = self::due(context, next_ms, 1)?.first().map(|(at_ms, _)| *at_ms);
     let timers = context.timers()?;

@@ -64,7 +64,7 @@ pub(crate) fn list<V: View + ?Sized, T, C>(
             return Ok(ListPage { items, next });
         }
         match pairs.last() {
-            // Some rows were skipped, so more items may follow.
+            // The scan returned as many rows as requested, but some were skipped. Scan further to fill the page.
             Some((last, _)) if pairs.len() == wanted => start = successor(last),
             _ => return Ok(ListPage { items, next: None }),
         }

@@ -594,7 +594,8 @@ fn codes() {
     }
 }
 
-/// A search by revision or time decodes only the head of a message.
+/// A search by revision or time decodes only the first fields of a message's row (its head), so those fields must stay
+/// first.
 #[test]
 fn the_head_of_a_message_comes_first() {
     let row = message(Some("long text"));

@@ -65,7 +65,8 @@ fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Top
         |kind: &&ChangeKind| filter.matches_kind(**kind) || (room.is_some() && **kind == ChangeKind::RoomDeleted);
     let kinds = ChangeKind::ALL.iter().filter(is_watched);
     let changes = kinds.map(|kind| Topic::Changes(room, *kind));
-    // The index skips any number of unwanted changes at a fixed cost, so no periodic wake-up is needed.
+    // The index by kind of change lets a reader skip any number of unwanted changes at a fixed cost. So the reader need
+    // not be woken periodically to advance its position.
     let indexed = index::covered(&state.read, filter, state.system.revision)?;
     if room.is_none() && indexed.is_some_and(|kinds| !kinds.is_empty()) {
         return Ok(changes.collect());

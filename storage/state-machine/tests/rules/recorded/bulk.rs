@@ -1,5 +1,5 @@
-//! Generates the chapters that test row limits, which would be too large as files. The limits are literal numbers on
-//! purpose, so that changing a constant changes the hash.
+//! Generates the parts (chapters) of the recorded log that test row limits, which would be too large as files. The
+//! limits are literal numbers on purpose, so that changing a constant changes the state hash.
 
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Idempotency;
@@ -114,7 +114,7 @@ fn sessions() -> Vec<Envelope> {
     commands
 }
 
-/// Returns entries in which more locks expire at once than one sweep handles.
+/// Returns log entries in which more locks expire at once than one `Tick` command removes.
 fn expiry() -> Vec<Entry> {
     let locks = (0..=256u128).map(|n| {
         root(Command::AcquireLock(AcquireLock {

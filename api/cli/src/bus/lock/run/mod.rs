@@ -57,7 +57,8 @@ Exit codes:
   1         the lock was not acquired or was lost, or some of the command's processes could not be killed
   3         it is unknown whether the lock was acquired; the command did not run";
 
-/// The time-out for the final release request. It is short, because the ttl cleans up if the request fails.
+/// The time-out for the final release request. It is short, because the lock expires after its ttl anyway if the
+/// request fails.
 pub(crate) const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, clap::Args)]
@@ -145,8 +146,8 @@ impl Run {
         quickly.release_lock(&self.lock, held.token).await
     }
 
-    /// Returns the renewer, the time until which the lock is guaranteed, and the send time of the request that gave
-    /// that guarantee.
+    /// Returns the `Renewer` for the lock, the time until which the lock is certain to be held, and the time at which
+    /// the request that gave this guarantee was sent.
     async fn prepare(
         &self,
         client: &Client,

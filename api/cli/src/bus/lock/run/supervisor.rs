@@ -163,7 +163,8 @@ impl Running {
             .env("QUORATE_LOCK", tenure.name)
             .env("QUORATE_LOCK_TOKEN", tenure.token.to_string())
             .process_group(0);
-        // A background process that reads from the terminal is stopped (SIGTTIN), and nothing would resume it.
+        // Do not give the command the terminal as its input. It runs in a background process group, so reading from the
+        // terminal would stop it (SIGTTIN), and nothing would resume it.
         if std::io::stdin().is_terminal() {
             line.stdin(Stdio::null());
         }
@@ -209,8 +210,8 @@ impl Running {
         if left == Survivors::None {
             self.watchdog.done().await;
         }
-        // If processes remain, the watchdog is not sent `done`. Its pipe just closes, which makes it kill the group
-        // once more.
+        // If processes remain, `done` is not sent to the watchdog. The watchdog's pipe just closes, which makes it kill
+        // the process group once more.
         (status, left)
     }
 }

@@ -19,7 +19,7 @@
 
 use std::time::Duration;
 
-/// The shortest ttl for which the safety margins are still large enough.
+/// The shortest ttl that still leaves enough time to stop the command before the lock expires.
 pub(crate) const TTL_MIN: Duration = Duration::from_secs(1);
 const TERM_LEAD_MAX: Duration = Duration::from_secs(10);
 const KILL_LEAD_MAX: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ const KILL_LEAD_MAX: Duration = Duration::from_secs(1);
 const ATTEMPT_MAX: Duration = Duration::from_secs(2);
 /// The delay between renewal attempts. It prevents a busy loop when nodes refuse immediately.
 pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// Two clocks are assumed to drift apart by less than one part in this many.
+/// The clocks of this machine and the cluster are assumed to drift apart by less than 1/`DRIFT` of the elapsed time.
 const DRIFT: u32 = 1000;
 
 /// The intervals and safety margins derived from a ttl.
@@ -49,7 +49,8 @@ impl LeaseTiming {
         let short = (ttl / 10).min(KILL_LEAD_MAX);
         Self {
             renew_every: ttl / 3,
-            // At least 1 ms, because the client rejects a zero time-out. Callers refuse a ttl below TTL_MIN.
+            // The time-out must be at least 1 ms, because the client rejects a zero time-out. Callers refuse a ttl
+            // below `TTL_MIN`.
             attempt_timeout: ((ttl / 3).saturating_sub(RETRY_DELAY * 3) / 3)
                 .clamp(Duration::from_millis(1), ATTEMPT_MAX),
             term_lead: (ttl / 3).min(TERM_LEAD_MAX),
