@@ -23,18 +23,25 @@ const UNITS: [(&str, Duration); 5] = [
 ///
 /// The error names the bounds and the units. It does not quote `text`, which may be a misplaced secret.
 pub fn parse(text: &str, bounds: RangeInclusive<Duration>) -> Result<Duration, String> {
+    let with_unit = text
+        .parse::<f64>()
+        .map_or_else(|_| text.to_owned(), |_| format!("{text}s"));
+    parse_with_unit(&with_unit, bounds).map_err(|why| format!("{why}, or a number of seconds"))
+}
+
+/// Like [`parse`], but refuses a number without a unit. Use it for long times, where `30` could as well mean days.
+pub fn parse_with_unit(text: &str, bounds: RangeInclusive<Duration>) -> Result<Duration, String> {
     let time = parse_number(text).or_else(|| parse_span(text));
     time.filter(|time| bounds.contains(time)).ok_or_else(|| {
         let (min, max) = (format_bound(*bounds.start()), format_bound(*bounds.end()));
-        format!("not a time from {min} to {max}; give seconds, or a number with the unit ms, s, m, h or d")
+        format!("expected a time from {min} to {max}: a number with the unit ms, s, m, h or d")
     })
 }
 
-/// Parses one decimal number with an optional unit. jiff refuses some of these, such as `10`, `.5s` and `1.5d`.
+/// Parses one decimal number with a unit. jiff refuses some of these, such as `.5s` and `1.5d`.
 fn parse_number(text: &str) -> Option<Duration> {
     let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let number: f64 = text.strip_suffix(unit)?.parse().ok()?;
-    let unit = if unit.is_empty() { "s" } else { unit };
     let (_, length) = UNITS.iter().find(|(name, _)| *name == unit)?;
     Duration::try_from_secs_f64(number * length.as_secs_f64()).ok()
 }
@@ -88,6 +95,13 @@ mod tests {
     }
 
     #[test]
+    fn a_long_time_needs_a_unit() {
+        let long = |text| parse_with_unit(text, SECOND..=DAY * 366);
+        assert_eq!(long("30d"), Ok(DAY * 30));
+        assert!(long("30").is_err());
+    }
+
+    #[test]
     fn nonsense_and_overflow_are_refused() {
         let huge = "9".repeat(400);
         for text in [
@@ -104,10 +118,10 @@ mod tests {
         assert_eq!((ttl("0.1"), ttl("60m")), (Ok(MILLISECOND * 100), Ok(HOUR)));
         for text in ["99ms", "3601", "soon"] {
             assert!(
-                ttl(text).unwrap_err().starts_with("not a time from 100ms to 1h;"),
+                ttl(text).unwrap_err().starts_with("expected a time from 100ms to 1h:"),
                 "{text}"
             );
         }
-        assert!(any("soon").unwrap_err().starts_with("not a time from 0 to 366d;"));
+        assert!(any("soon").unwrap_err().starts_with("expected a time from 0 to 366d:"));
     }
 }

@@ -138,7 +138,7 @@ pub(super) fn cluster_start_us(written_ms: u64, output: &Output) -> u64 {
 
 /// Parses the interval between backups.
 fn parse_interval(text: &str) -> Result<Duration, String> {
-    duration::parse(text, SECOND..=DAY * 366)
+    duration::parse_with_unit(text, SECOND..=DAY * 366)
 }
 
 /// Returns a node's description of a backup that it holds, for tests.

@@ -216,7 +216,8 @@ fn parse_network(setting: &str, text: &str) -> Result<IpNet, InvalidConfig> {
 /// Parses the lifetime of a session, and returns milliseconds.
 pub(super) fn parse_ttl(text: &str) -> Result<u64, InvalidConfig> {
     let bounds = Duration::from_millis(SESSION_TTL_MS_MIN)..=Duration::from_millis(SESSION_TTL_MS_MAX);
-    let ttl = duration::parse(text, bounds).map_err(|why| InvalidConfig(format!("session-ttl: {text:?} is {why}")))?;
+    let ttl = duration::parse_with_unit(text, bounds)
+        .map_err(|why| InvalidConfig(format!("session-ttl: {text:?} is invalid: {why}")))?;
     Ok(ttl.as_millis() as u64)
 }
 
