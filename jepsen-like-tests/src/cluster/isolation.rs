@@ -110,6 +110,12 @@ pub fn inside_test(name: &str) -> Option<Isolation> {
         return None;
     }
     let own = std::env::current_exe().expect("the test executable has a path");
+    // A name that matches no test would run nothing and pass.
+    let listed = std::process::Command::new(&own)
+        .args([name, "--exact", "--list"])
+        .output();
+    let listed = listed.expect("a test can be started").stdout;
+    assert!(listed.starts_with(name.as_bytes()), "there is no test named {name}");
     let status = super::process::killed_with_parent(own.as_os_str())
         .args([name, "--exact", "--nocapture", "--test-threads=1"])
         .env(WANTED, name)
