@@ -149,7 +149,7 @@ impl Elect {
         ));
         let renewing = tokio::spawn(Renewer::new(client, lead.claim, bounds)?.run(lead.renewed_at, news));
         let tenure = GuardedCommand {
-            kind: "the lead of",
+            kind: "the leadership of",
             name: &self.election,
             token: lead.token,
             command: &self.command,
@@ -229,7 +229,7 @@ async fn watch_for_loss(client: Client, election: String, token: u64, news: mpsc
     }
     let _ = news
         .send(RenewalResult::Lost(format!(
-            "the lead of \"{election}\" is lost: this candidate is no longer the election's leader"
+            "this candidate is no longer the leader of \"{election}\""
         )))
         .await;
 }
@@ -263,7 +263,7 @@ fn rows(election: &Election) -> Vec<Vec<String>> {
 fn line(election: &Election) -> String {
     let leader = match &election.leader {
         Some(leader) => format!("{} leads with token {}", escape_name(&leader.id), leader.token),
-        None => "nobody leads".to_owned(),
+        None => "there is no leader".to_owned(),
     };
     format!(
         "rev {}: {leader}; candidates: {}",

@@ -86,7 +86,7 @@ impl Moderate {
             }
             Moderate::Unban { room, user } => {
                 client.unban(&room, &user).await?;
-                let text = format!("{user} is banned from {room} no longer");
+                let text = format!("{user} is no longer banned from {room}");
                 done(json!({ "room": room, "unbanned": user }), text)
             }
             Moderate::Bans { room } => bans(&client, &room, output).await,

@@ -298,7 +298,7 @@ async fn put(client: &Client, room: &str, user: &str, as_role: Option<Role>, out
 async fn remove(client: &Client, room: &str, user: &str, output: &Output) -> Result<(), Failure> {
     client.remove_member(room, user).await?;
     output.value(&serde_json::json!({ "room": room, "removed": user }), || {
-        format!("{user} is no member of {room} now")
+        format!("{user} is no longer a member of {room}")
     })
 }
 

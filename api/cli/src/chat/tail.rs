@@ -92,7 +92,7 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
         EventBody::Change { event, data } if with_room && event == "left" => {
             let room = data["room"].as_str().unwrap_or_default();
             output.value(&TaggedEvent { event: "left", data }, || {
-                of(room, "** you are no member any more".to_owned())
+                of(room, "** you are no longer a member".to_owned())
             })
         }
         EventBody::Change { .. } | EventBody::Bookmark => Ok(()),

@@ -47,8 +47,8 @@ pub fn describe_change(change: &Change) -> String {
     let what = match (change.kind, change.replaces) {
         (ChangeKind::Add, _) => format!("add node {}", change.node),
         (ChangeKind::Remove, _) => format!("remove node {}", change.node),
-        (ChangeKind::Replace, Some(old)) => format!("put node {} in the place of node {old}", change.node),
-        (ChangeKind::Replace, None) => format!("replace by node {}", change.node),
+        (ChangeKind::Replace, Some(old)) => format!("replace node {old} with node {}", change.node),
+        (ChangeKind::Replace, None) => format!("replace a node with node {}", change.node),
     };
     let step = match change.step {
         ChangeStep::Contacting => "contacting",

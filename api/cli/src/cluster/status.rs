@@ -142,7 +142,7 @@ mod tests {
             [
                 "",
                 "add node 4: catching up (applied 3 of 9 entries)",
-                "put node 5 in the place of node 1: promoting",
+                "replace node 1 with node 5: promoting",
                 "add node 6: failed (it is of⏎another cluster)",
             ]
         );

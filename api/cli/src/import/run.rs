@@ -60,15 +60,15 @@ impl Summary {
             self.room, self.lines, self.sent
         );
         if self.lines > self.sent {
-            text.push_str(&format!(", {} were there", self.lines - self.sent));
+            text.push_str(&format!(", {} already imported", self.lines - self.sent));
         }
         if let Some(understood) = self.understood {
             text.push_str(&format!(", {understood} understood"));
         }
         if self.replaced_bytes > 0 {
             let what = match self.encoding_given {
-                true => "that are invalid in the file's encoding replaced",
-                false => "that are not UTF-8 replaced (a new room and --encoding keep them)",
+                true => "replaced that are invalid in the file's encoding",
+                false => "replaced that are not UTF-8 (to keep them, import into a new room with --encoding)",
             };
             text.push_str(&format!(", {} bytes {what}", self.replaced_bytes));
         }

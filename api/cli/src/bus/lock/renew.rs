@@ -21,7 +21,7 @@ impl Renew {
     pub(crate) async fn run(self, client: &Client, token: u64, output: &Output) -> Result<(), Failure> {
         let held = client.renew_lock(&self.lock, token, self.ttl.map(ms)).await?;
         output.value(&held, || {
-            format!("{} is held for {} ms more", held.lock, held.expires_in_ms)
+            format!("{} is held for another {} ms", held.lock, held.expires_in_ms)
         })
     }
 }

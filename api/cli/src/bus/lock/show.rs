@@ -27,7 +27,7 @@ fn rows(lock: &LockStatus) -> Vec<Vec<String>> {
         LockMode::Shared => "shared by",
     };
     for holder in &lock.holders {
-        let text = format!("{} for {} ms more", holder.owner, holder.expires_in_ms);
+        let text = format!("{} for another {} ms", holder.owner, holder.expires_in_ms);
         rows.push(vec![held_by.to_owned(), text]);
         rows.push(vec!["token".to_owned(), holder.token.to_string()]);
         rows.extend(holder.data.iter().map(|data| vec!["data".to_owned(), data.to_string()]));

@@ -65,7 +65,7 @@ impl Lease {
                     match seen.candidates.iter().find(|candidate| leads && candidate.id == *id) {
                         Some(own) => certain(own.expires_in_ms),
                         None => RenewalResult::Lost(format!(
-                            "the lead of \"{election}\" is lost: this candidate is no longer the election's leader"
+                            "this candidate is no longer the leader of \"{election}\""
                         )),
                     }
                 }
