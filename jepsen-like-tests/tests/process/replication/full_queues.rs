@@ -12,9 +12,6 @@ use serde_json::json;
 
 use crate::WAIT_LIMIT;
 
-/// Enough commands to exceed the 64 MiB that the leader allows for queued and uncommitted ones.
-const COMMANDS: usize = 24;
-const TEXTS: usize = 62;
 const TEXT_BYTES: usize = 60 << 10;
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Flags for long election time-outs. A leader that knows it has lost its quorum accepts no writes. The long time-outs
@@ -26,8 +23,22 @@ const LONG_ELECTION_TIMEOUTS: [&str; 4] = [
     "10000",
 ];
 
+/// The batches are just below 1 MiB each, and together exceed the 64 MiB that the leader allows for uncommitted writes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
+    let (refused, undecided) = write_without_majority(80, 16).await;
+    assert!(refused > 0 && undecided > 0, "{refused} refused, {undecided} undecided");
+}
+
+/// Smaller writes would be proposed in two entries, so two would have an unknown outcome.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_one_write_above_1_mib_is_in_flight() {
+    assert_eq!(write_without_majority(4, 20).await, (3, 1));
+}
+
+/// Sends `commands` batches of `texts` messages at once while the followers are paused, and again after they resume.
+/// Returns how many of the first attempts were refused as overloaded, and how many had an unknown outcome.
+async fn write_without_majority(commands: usize, texts: usize) -> (usize, usize) {
     let cluster = Cluster::options()
         .serve_args(&LONG_ELECTION_TIMEOUTS)
         .start()
@@ -37,12 +48,12 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
     let leader = cluster.leader().await.unwrap();
     let text = "x".repeat(TEXT_BYTES);
     let batch = |number: usize| {
-        let message = |place: usize| json!({ "text": text, "client_id": format!("{number}-{place}") });
-        let texts: Vec<_> = (0..TEXTS).map(message).collect();
-        let call = Call::post(format!("{}/batch", messages("hall")), &json!({ "messages": texts }));
+        let message = |index: usize| json!({ "text": text, "client_id": format!("{number}-{index}") });
+        let list: Vec<_> = (0..texts).map(message).collect();
+        let call = Call::post(format!("{}/batch", messages("hall")), &json!({ "messages": list }));
         call.timeout(TIMEOUT)
     };
-    let calls: Vec<Call> = (0..COMMANDS).map(batch).collect();
+    let calls: Vec<Call> = (0..commands).map(batch).collect();
     for follower in cluster.others(leader) {
         cluster.pause(follower).unwrap();
     }
@@ -66,8 +77,6 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
             _ => panic!("a write without a majority: {answer}"),
         }
     }
-    println!("{refused} of {COMMANDS} batches were refused, {undecided} are undecided");
-    assert!(refused > 0 && undecided > 0, "{refused} refused, {undecided} undecided");
 
     // With the majority back, each batch is applied once. The client ids deduplicate those whose outcome was unknown.
     for call in calls {
@@ -87,7 +96,8 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
     let position = cluster.wait_writable(1, "hall").await.unwrap();
     let room = whole_room(&cluster, 1, "hall", &position).await.unwrap();
     let seqs: Vec<u64> = room.iter().map(|(seq, _)| *seq).collect();
-    ensure_consecutive(&seqs, (COMMANDS * TEXTS + 1) as u64).unwrap();
+    ensure_consecutive(&seqs, (commands * texts + 1) as u64).unwrap();
     cluster.wait_all_ready().await.unwrap();
     cluster.verify().await.unwrap();
+    (refused, undecided)
 }

@@ -64,9 +64,9 @@ impl Lease {
                     let leads = seen.leader.is_some_and(|leader| leader.token == *token);
                     match seen.candidates.iter().find(|candidate| leads && candidate.id == *id) {
                         Some(own) => certain(own.expires_in_ms),
-                        None => RenewalResult::Lost(format!(
-                            "this candidate is no longer the leader of \"{election}\""
-                        )),
+                        None => {
+                            RenewalResult::Lost(format!("this candidate is no longer the leader of \"{election}\""))
+                        }
                     }
                 }
                 // The candidate was removed and cannot be re-added: another user has its id, or the election is full.
