@@ -66,7 +66,7 @@ struct Figures {
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
-    let number = |place, default| std::env::args().nth(place).map_or(Ok(default), |text| text.parse());
+    let number = |index, default| std::env::args().nth(index).map_or(Ok(default), |text| text.parse());
     let rounds = number(1, ROUNDS).context("ROUNDS")?;
     let rate = number(2, SENDS_A_SECOND).context("SENDS_A_SECOND")?;
     ensure!(rounds > 0 && rate > 0, "both arguments must be at least 1");
@@ -79,9 +79,9 @@ async fn main() -> Result<()> {
     for round in 0..rounds as usize {
         // Rotate the order of the setups in each round.
         for turn in 0..SETUPS.len() {
-            let place = (round + turn) % SETUPS.len();
-            let (title, group, hook) = SETUPS[place];
-            measured[place].push(bench.round(group, hook).await.context(title)?);
+            let index = (round + turn) % SETUPS.len();
+            let (title, group, hook) = SETUPS[index];
+            measured[index].push(bench.round(group, hook).await.context(title)?);
         }
     }
     println!(

@@ -46,8 +46,8 @@ const CAUSES: [&str; 3] = ["failover", "transfer", "timeout"];
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
     let mut rounds = ROUNDS;
-    for (place, given) in std::env::args().skip(1).enumerate() {
-        let known = rounds.get_mut(place).context("expected at most four numbers")?;
+    for (index, given) in std::env::args().skip(1).enumerate() {
+        let known = rounds.get_mut(index).context("expected at most four numbers")?;
         *known = given.parse().context("expected a number of rounds")?;
     }
     println!("| fault | rounds | median ms | p90 ms | max ms | elections won by cause |");

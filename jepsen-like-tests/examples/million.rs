@@ -95,7 +95,7 @@ async fn main() -> Result<()> {
     let leader = cluster.leader().await?;
     let follower = cluster.others(leader)[0];
     let at = |after: usize| format!("{}?limit=50&after={after}", messages(ROOM));
-    for (place, path) in [
+    for (index, path) in [
         ("start", at(0)),
         ("middle", at(lines / 2)),
         ("end", format!("{}?limit=50", messages(ROOM))),
@@ -103,7 +103,7 @@ async fn main() -> Result<()> {
         for (asked, node) in [("leader", leader), ("follower", follower)] {
             for level in ["linearizable", "local"] {
                 let (median, p99) = pages(&cluster, node, &format!("{path}&level={level}")).await?;
-                println!("| {place} | {asked} | {level} | {median:.2} | {p99:.2} |");
+                println!("| {index} | {asked} | {level} | {median:.2} | {p99:.2} |");
             }
         }
     }

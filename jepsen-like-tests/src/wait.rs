@@ -16,11 +16,11 @@ pub async fn eventually<T, E: Display>(
     within: Duration,
     mut probe: impl AsyncFnMut() -> Result<T, E>,
 ) -> Result<T> {
-    let patience = Deadline::new(what, within);
+    let deadline = Deadline::new(what, within);
     loop {
         match probe().await {
             Ok(value) => return Ok(value),
-            Err(reason) => patience.wait_or_fail(reason).await?,
+            Err(reason) => deadline.wait_or_fail(reason).await?,
         }
     }
 }

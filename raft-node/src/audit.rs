@@ -151,19 +151,19 @@ impl<S: StateStore> NodeCore<S> {
     async fn audit_resume_position(&self, output: &Output) -> Result<Position, Fatal> {
         self.warn_if_version_too_low().await;
         loop {
-            let place = self.audit_cursor().await?;
-            match (place, output.last_position()) {
+            let cursor = self.audit_cursor().await?;
+            match (cursor, output.last_position()) {
                 (None, _) => drop(self.save_audit_cursor(self.book.id, Some(self.position())).await),
                 // Resume after the file's last line if that line is newer than the saved cursor. Ignore a line that is
                 // ahead of this node's state, because the file may come from another cluster.
-                (Some(place), Some(last))
-                    if last.epoch == place.epoch
+                (Some(cursor), Some(last))
+                    if last.epoch == cursor.epoch
                         && last.revision <= self.position().revision
-                        && journal::sort_key(last) > journal::sort_key(place) =>
+                        && journal::sort_key(last) > journal::sort_key(cursor) =>
                 {
                     return Ok(last);
                 }
-                (Some(place), _) => return Ok(place),
+                (Some(cursor), _) => return Ok(cursor),
             }
             tokio::time::sleep(RETRY_AFTER).await;
         }
@@ -202,11 +202,11 @@ impl<S: StateStore> NodeCore<S> {
             }
             tokio::time::sleep(RETRY_AFTER).await;
         }
-        let places = self.state.read(|view| audit::cursors(view, SpaceId::MAIN))?;
-        Ok(places
+        let cursors = self.state.read(|view| audit::cursors(view, SpaceId::MAIN))?;
+        Ok(cursors
             .iter()
             .find(|(node, _)| *node == self.book.id)
-            .map(|(_, place)| *place))
+            .map(|(_, cursor)| *cursor))
     }
 
     fn position(&self) -> Position {
@@ -229,8 +229,8 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Deletes the cursors of nodes that were removed from the cluster. Runs on the leader.
     pub(crate) async fn delete_stale_audit_cursors(&self) -> Result<(), Fatal> {
-        let places = self.state.read(|view| audit::cursors(view, SpaceId::MAIN))?;
-        for (node, _) in places {
+        let cursors = self.state.read(|view| audit::cursors(view, SpaceId::MAIN))?;
+        for (node, _) in cursors {
             if self.book.was_removed(node) {
                 drop(self.save_audit_cursor(node, None).await);
             }

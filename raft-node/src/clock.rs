@@ -64,8 +64,8 @@ impl Clock {
         let mut current = self.current.lock().expect("nothing panics while it holds the lock");
         // Restart the clock at `applied_ms` if it is behind that value. This happens if entries with later timestamps
         // are applied after the term began.
-        let goes_on = current.filter(|of| of.term == term && of.elapsed_ms() >= applied_ms);
-        let leadership = goes_on.unwrap_or_else(|| Leadership::begin(term, applied_ms));
+        let continued = current.filter(|of| of.term == term && of.elapsed_ms() >= applied_ms);
+        let leadership = continued.unwrap_or_else(|| Leadership::begin(term, applied_ms));
         *current = Some(leadership);
         leadership
     }

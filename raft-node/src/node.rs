@@ -603,8 +603,8 @@ impl<S: StateStore> Replica for NodeCore<S> {
         Box::pin(NodeCore::read_backup(self, id, piece))
     }
 
-    fn whisper(&self, news: Bytes) {
-        self.whispers.send(news);
+    fn whisper(&self, payload: Bytes) {
+        self.whispers.send(payload);
     }
 
     fn whispers(&self) -> broadcast::Receiver<Bytes> {

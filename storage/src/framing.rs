@@ -160,10 +160,10 @@ mod tests {
         check(&dir.path().join("missing")).unwrap();
         let mut options = Options::default();
         options.create_if_missing(true);
-        for life in 0..3 {
+        for generation in 0..3 {
             let db = DB::open(&options, dir.path()).unwrap();
             for length in (0..70_000).step_by(701) {
-                db.put(format!("{life} {length}"), vec![7; length]).unwrap();
+                db.put(format!("{generation} {length}"), vec![7; length]).unwrap();
             }
             drop(db);
             check(dir.path()).unwrap();

@@ -4,8 +4,8 @@
 use rand::{Rng, RngExt};
 
 /// Returns `bytes` reduced at random by up to a quarter.
-pub(crate) fn jittered(bytes: usize, dice: &mut impl Rng) -> usize {
-    dice.random_range(bytes - bytes / 4..=bytes)
+pub(crate) fn jittered(bytes: usize, rng: &mut impl Rng) -> usize {
+    rng.random_range(bytes - bytes / 4..=bytes)
 }
 
 #[cfg(test)]
@@ -14,13 +14,13 @@ mod tests {
 
     #[test]
     fn memtables_are_uneven_and_never_larger_than_asked_for() {
-        let mut dice = rand::rng();
-        let drawn: Vec<usize> = (0..1000).map(|_| jittered(28 << 20, &mut dice)).collect();
+        let mut rng = rand::rng();
+        let drawn: Vec<usize> = (0..1000).map(|_| jittered(28 << 20, &mut rng)).collect();
         assert!(
             drawn.iter().all(|bytes| (21 << 20..=28 << 20).contains(bytes)),
             "{drawn:?}"
         );
         assert!(drawn.iter().any(|bytes| *bytes != drawn[0]));
-        assert_eq!(jittered(0, &mut dice), 0);
+        assert_eq!(jittered(0, &mut rng), 0);
     }
 }

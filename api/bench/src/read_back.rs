@@ -36,9 +36,9 @@ impl ReadBack {
     }
 
     /// Adds wrong results that another check has found.
-    pub fn add_lies(&mut self, count: u64, told: Vec<String>) {
+    pub fn add_lies(&mut self, count: u64, descriptions: Vec<String>) {
         self.lies += count;
-        for what in told {
+        for what in descriptions {
             self.add_detail(what);
         }
     }

@@ -24,8 +24,8 @@ impl<R> Sample<R> {
             self.kept.push(receipt);
             return;
         }
-        let place = rand::random_range(0..self.offered);
-        if let Some(kept) = usize::try_from(place).ok().and_then(|place| self.kept.get_mut(place)) {
+        let index = rand::random_range(0..self.offered);
+        if let Some(kept) = usize::try_from(index).ok().and_then(|index| self.kept.get_mut(index)) {
             *kept = receipt;
         }
     }

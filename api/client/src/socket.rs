@@ -100,8 +100,8 @@ impl Socket {
     async fn submit(self, id: u64, client_id: String, frame: String) -> Result<Sent, Error> {
         let deadline = self.limits.end(Instant::now() + self.deadline);
         let waited = tokio::time::timeout_at(deadline.into(), self.permits.acquire_owned()).await;
-        let place = match waited {
-            Ok(place) => place.expect("nobody closes the semaphore"),
+        let permit = match waited {
+            Ok(permit) => permit.expect("nobody closes the semaphore"),
             Err(_) => {
                 return Err(Error::Unavailable {
                     detail: "too many sends are in flight on this socket".to_owned(),
@@ -116,7 +116,7 @@ impl Socket {
             frame: frame.into(),
             deadline,
             answer,
-            _permit: place,
+            _permit: permit,
         };
         let gone = || Error::Unavailable {
             detail: "the socket's background task is not running".to_owned(),

@@ -164,12 +164,12 @@ impl Pending {
 }
 
 /// Merges the audit record into an equal one in `notes`, or appends it. Gives the record back if the list is full.
-fn merge_or_push(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Note> {
+fn merge_or_push(notes: &mut Vec<Note>, note: Note, capacity: usize) -> Option<Note> {
     if let Some(known) = notes.iter_mut().find(|known| is_same(known, &note)) {
         known.times = known.times.saturating_add(note.times);
         return None;
     }
-    if notes.len() >= places {
+    if notes.len() >= capacity {
         return Some(note);
     }
     notes.push(note);
@@ -178,22 +178,22 @@ fn merge_or_push(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Not
 
 /// Returns whether two audit records are equal, ignoring the request id.
 fn is_same(one: &Note, other: &Note) -> bool {
-    let place = |note: &Note| note.origin.address;
-    (one.deed, one.end, place(one)) == (other.deed, other.end, place(other))
+    let address_of = |note: &Note| note.origin.address;
+    (one.deed, one.end, address_of(one)) == (other.deed, other.end, address_of(other))
         && (&one.by, &one.about) == (&other.by, &other.about)
 }
 
 /// Writes batches of audit records to the Raft log until the node shuts down.
 pub(crate) async fn run(audit: Weak<Audit>) {
     let Some(first) = audit.upgrade() else { return };
-    let (news, closing) = (Arc::clone(&first.notes.added), first.closing.clone());
+    let (added, closing) = (Arc::clone(&first.notes.added), first.closing.clone());
     drop(first);
     loop {
         tokio::select! {
             biased;
             // The node is shutting down. `finish` writes the remaining audit records.
             () = closing.cancelled() => return,
-            () = news.notified() => {}
+            () = added.notified() => {}
         }
         let Some(audit) = audit.upgrade() else { return };
         let Some(pause) = write_pending(&audit).await else {
@@ -294,11 +294,11 @@ impl Audit {
         }
     }
 
-    fn note(&self, caller: Option<Caller>, origin: Origin, (deed, about): AuditEvent, end: AuditResult) -> Note {
+    fn note(&self, caller: Option<Caller>, origin: Origin, (action, about): AuditEvent, end: AuditResult) -> Note {
         Note {
             by: caller.map(|caller| self.resolve_caller(caller)),
             origin,
-            deed,
+            deed: action,
             about,
             end,
             times: 1,
@@ -311,8 +311,8 @@ impl Audit {
         if !self.replica.is_audited() {
             return false;
         }
-        let told = (AuditAction::ReadRoom, vec![AuditDetail::Room(room.to_owned())]);
-        let note = self.note(Some(caller.clone()), origin.clone(), told, AuditResult::Done);
+        let event = (AuditAction::ReadRoom, vec![AuditDetail::Room(room.to_owned())]);
+        let note = self.note(Some(caller.clone()), origin.clone(), event, AuditResult::Done);
         self.notes.add_once(note, Instant::now());
         true
     }
@@ -333,7 +333,7 @@ impl Audit {
 
     /// Records in the audit that a request was refused because of who the caller is. `caller` is `None` for an
     /// anonymous request.
-    pub fn note_refused(&self, request: &dyn Request, caller: Option<Caller>, told: AuditEvent, code: Option<Code>) {
+    pub fn note_refused(&self, request: &dyn Request, caller: Option<Caller>, event: AuditEvent, code: Option<Code>) {
         let of_person = [
             Code::Forbidden,
             Code::NotAMember,
@@ -342,18 +342,18 @@ impl Audit {
             Code::RateLimited,
         ];
         if code.is_some_and(|code| of_person.contains(&code)) {
-            self.note_failed(request, caller, told, code);
+            self.note_failed(request, caller, event, code);
         }
     }
 
     /// Records a refused request in the audit log, whatever the reason for the refusal. If `code` is `None`, the error
     /// was not a refusal and nothing is recorded.
-    pub fn note_failed(&self, request: &dyn Request, caller: Option<Caller>, told: AuditEvent, code: Option<Code>) {
+    pub fn note_failed(&self, request: &dyn Request, caller: Option<Caller>, event: AuditEvent, code: Option<Code>) {
         if let Some(code) = code
             && self.replica.is_audited()
         {
             self.notes
-                .add(self.note(caller, self.origin(request, false), told, AuditResult::Refused(code)));
+                .add(self.note(caller, self.origin(request, false), event, AuditResult::Refused(code)));
         }
     }
 
@@ -367,26 +367,26 @@ impl Audit {
     }
 
     /// Records a completed action in the audit log.
-    pub fn note_done(&self, request: &dyn Request, caller: Caller, told: AuditEvent) {
+    pub fn note_done(&self, request: &dyn Request, caller: Caller, event: AuditEvent) {
         if self.replica.is_audited() {
             self.notes
-                .add(self.note(Some(caller), self.origin(request, false), told, AuditResult::Done));
+                .add(self.note(Some(caller), self.origin(request, false), event, AuditResult::Done));
         }
     }
 
     /// Records a completed action in the audit log, unless the same action was recorded recently.
-    pub fn note_once(&self, request: &dyn Request, caller: Caller, told: AuditEvent) {
+    pub fn note_once(&self, request: &dyn Request, caller: Caller, event: AuditEvent) {
         if self.replica.is_audited() {
-            let note = self.note(Some(caller), self.origin(request, false), told, AuditResult::Done);
+            let note = self.note(Some(caller), self.origin(request, false), event, AuditResult::Done);
             self.notes.add_once(note, Instant::now());
         }
     }
 
     /// Records an action in the audit before it starts. If the record cannot be written by the request's deadline, the
     /// action fails too, because both need a majority of the nodes.
-    pub async fn note_begun(&self, request: &dyn Request, caller: Caller, told: AuditEvent, deadline: Instant) {
+    pub async fn note_begun(&self, request: &dyn Request, caller: Caller, event: AuditEvent, deadline: Instant) {
         if self.replica.is_audited() {
-            let note = self.note(Some(caller), self.origin(request, false), told, AuditResult::Begun);
+            let note = self.note(Some(caller), self.origin(request, false), event, AuditResult::Begun);
             let written = self.replica.write(envelope(vec![note]), write_options(deadline));
             let written = tokio::time::timeout_at(deadline.into(), written).await;
             let why = match written {
@@ -449,12 +449,12 @@ mod tests {
             });
         }
         let (taken, _) = notes.lock().take();
-        let told = REFUSALS_MAX + REFUSAL_SUMMARIES_MAX;
-        assert_eq!(taken.len(), told + 1);
+        let expected = REFUSALS_MAX + REFUSAL_SUMMARIES_MAX;
+        assert_eq!(taken.len(), expected + 1);
         let left_out = taken.last().unwrap();
         assert_eq!(
             (left_out.deed, left_out.times as usize),
-            (AuditAction::LeaveOut, 1000 - told)
+            (AuditAction::LeaveOut, 1000 - expected)
         );
     }
 

@@ -64,19 +64,19 @@ impl Breaker {
     pub(super) async fn pass(&self) -> Pass<'_> {
         let mut is_open = self.is_open.subscribe();
         let probe = async {
-            let turn = self.probe.lock().await;
+            let guard = self.probe.lock().await;
             let probe_at = self.lock().probe_at;
             sleep_until(probe_at.unwrap_or_else(Instant::now)).await;
-            turn
+            guard
         };
-        let turn = tokio::select! {
+        let guard = tokio::select! {
             biased;
             _ = is_open.wait_for(|is_open| !is_open) => None,
-            turn = probe => Some(turn),
+            guard = probe => Some(guard),
         };
         Pass {
             breaker: self,
-            probe: turn,
+            probe: guard,
         }
     }
 

@@ -118,7 +118,7 @@ impl HookSender {
                     self.app.bus.requests.acquire().await.ok(),
                 ]
             };
-            let places = tokio::select! {
+            let permits = tokio::select! {
                 biased;
                 own = self.reserved_permit.acquire() => [own.ok(), None],
                 both = shared => both,
@@ -126,7 +126,7 @@ impl HookSender {
             // Waiting for a connection is not the receiver's fault, so it has no time limit.
             let connection = Box::pin(self.app.outgoing.reserve(&self.hook.endpoint.url)).await;
             if pass.is_valid() {
-                return (pass, places, connection);
+                return (pass, permits, connection);
             }
         }
     }

@@ -26,14 +26,14 @@ const GROUP_LOCKS: usize = 256;
 /// woken together would each propose a command to fetch the same change.
 pub(super) struct GroupLocks {
     hasher: RandomState,
-    turns: Vec<Mutex<()>>,
+    locks: Vec<Mutex<()>>,
 }
 
 impl Default for GroupLocks {
     fn default() -> Self {
         Self {
             hasher: RandomState::new(),
-            turns: (0..GROUP_LOCKS).map(|_| Mutex::new(())).collect(),
+            locks: (0..GROUP_LOCKS).map(|_| Mutex::new(())).collect(),
         }
     }
 }
@@ -93,9 +93,9 @@ impl<'a> Poll<'a> {
     /// Waits for the group's mutex. Returns `None` if the poll times out first.
     pub(crate) async fn lock_group(&mut self, group: &str) -> Option<MutexGuard<'a, ()>> {
         let call = self.call;
-        let GroupLocks { hasher, turns } = &call.app.bus.group_locks;
-        let turn = &turns[hasher.hash_one(group) as usize % GROUP_LOCKS];
-        timeout_at(self.until, turn.lock()).await.ok()
+        let GroupLocks { hasher, locks } = &call.app.bus.group_locks;
+        let lock = &locks[hasher.hash_one(group) as usize % GROUP_LOCKS];
+        timeout_at(self.until, lock.lock()).await.ok()
     }
 }
 

@@ -81,8 +81,8 @@ fn fields<'a, const N: usize>(object: JsonSlice<'a>, names: [&str; N]) -> [JsonS
     let mut values = [JsonSlice::default(); N];
     let mut children = object.children().take_while(|_| object.text.starts_with('{'));
     while let (Some(key), Some(value)) = (children.next(), children.next()) {
-        if let Some(place) = names.iter().position(|name| **name == key.text[1..key.text.len() - 1]) {
-            values[place] = value;
+        if let Some(index) = names.iter().position(|name| **name == key.text[1..key.text.len() - 1]) {
+            values[index] = value;
         }
     }
     values

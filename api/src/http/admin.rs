@@ -114,7 +114,7 @@ impl Call {
         &self,
         intent: &AdminIntent,
         node: Option<u64>,
-        told: AuditEvent,
+        event: AuditEvent,
         asked: impl Future<Output = Result<T, AdminError>>,
     ) -> Result<T, Problem> {
         let caller = intent.caller.clone()?;
@@ -122,16 +122,16 @@ impl Call {
             self.check_admin(intent, node).await?;
             self.check_redirect(intent).await?;
             // A joining node repeats its request many times, so audit it only once, after it has succeeded.
-            let is_repeated = told.0 == AuditAction::AddNode;
+            let is_repeated = event.0 == AuditAction::AddNode;
             if !is_repeated {
                 self.app
                     .audit
-                    .note_begun(self, caller.clone(), told.clone(), intent.deadline)
+                    .note_begun(self, caller.clone(), event.clone(), intent.deadline)
                     .await;
             }
             let changed = self.administer(intent.deadline, asked).await?;
             if is_repeated {
-                self.app.audit.note_once(self, caller.clone(), told.clone());
+                self.app.audit.note_once(self, caller.clone(), event.clone());
             }
             Ok::<_, Problem>(changed)
         };
@@ -140,7 +140,7 @@ impl Call {
             // Record the failure in the audit log, even if the start of the action is already recorded there.
             self.app
                 .audit
-                .note_failed(self, Some(caller), told, problem.refusal_code());
+                .note_failed(self, Some(caller), event, problem.refusal_code());
         }
         changed
     }

@@ -63,7 +63,7 @@ pub(crate) async fn read(
     let mut all = BytesMut::new();
     let mut share = Share::default();
     let mut pace = Pace::begin(limits);
-    let mut place: Option<Permit> = None;
+    let mut permit: Option<Permit> = None;
     let late_at = Instant::now() + UNCOUNTED_TIME_MAX;
     let mut late_share: Option<Waiting> = None;
     loop {
@@ -72,8 +72,8 @@ pub(crate) async fn read(
             None => {
                 // Take a permit only if the body has to be waited for. Most bodies arrive with their headers and need
                 // none.
-                if place.is_none() {
-                    place = Some(credentials::acquire_permit(app, Class::Body, headers).await?);
+                if permit.is_none() {
+                    permit = Some(credentials::acquire_permit(app, Class::Body, headers).await?);
                 }
                 let mut look_at = pace.next_check();
                 if Instant::now() < late_at {

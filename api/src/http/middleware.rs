@@ -56,17 +56,17 @@ where
         _ => None,
     };
     let rate = user_rate::verdict(&app, &parts, &operation).await;
-    let mut attended = RequestMeta::of(&parts, &operation, rate);
-    let request_id = attended.request_id();
-    let answered = AssertUnwindSafe(admit(&app, operation, &attended, parts, &mut body, handler))
+    let mut meta = RequestMeta::of(&parts, &operation, rate);
+    let request_id = meta.request_id();
+    let answered = AssertUnwindSafe(admit(&app, operation, &meta, parts, &mut body, handler))
         .catch_unwind()
         .await;
     let response = match answered {
         Ok(Ok(response)) => response,
         Ok(Err(problem)) => {
             match rule {
-                RouteKind::Write(BodyKind::Streamed) => body::drain_in_background(body, attended.expects_continue),
-                _ => body::drain(body, attended.declared_bytes, attended.expects_continue).await,
+                RouteKind::Write(BodyKind::Streamed) => body::drain_in_background(body, meta.expects_continue),
+                _ => body::drain(body, meta.declared_bytes, meta.expects_continue).await,
             }
             problem.into_response(&request_id)
         }
@@ -76,18 +76,18 @@ where
             Problem::internal("the request failed because of a bug in this node", is_write).into_response(&request_id)
         }
     };
-    let counted = count_response(&app, &attended, response).await;
+    let counted = count_response(&app, &meta, response).await;
     let mut response = counted.unwrap_or_else(|problem| problem.into_response(&request_id));
-    if response.status() == StatusCode::UNAUTHORIZED && attended.has_token {
+    if response.status() == StatusCode::UNAUTHORIZED && meta.has_token {
         // RFC 6750, section 3.1.
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
     }
     // A transaction takes several rate-limit tokens, so its handler returns a newer rate-limit result, which replaces
     // the first one.
-    attended.rate = response.extensions_mut().remove().or(attended.rate);
-    attended.add_common_headers(&app, response.headers_mut());
-    attended.record(&app, response.status().as_u16(), started.elapsed());
+    meta.rate = response.extensions_mut().remove().or(meta.rate);
+    meta.add_common_headers(&app, response.headers_mut());
+    meta.record(&app, response.status().as_u16(), started.elapsed());
     credentials::close_stream_on(withdrawn, response)
 }
 
@@ -95,7 +95,7 @@ where
 async fn admit<F, Fut>(
     app: &Arc<App>,
     operation: Arc<Operation>,
-    attended: &RequestMeta,
+    meta: &RequestMeta,
     mut parts: Parts,
     body: &mut Body,
     handler: F,
@@ -105,11 +105,11 @@ where
     Fut: Future<Output = Result<Response, Problem>>,
 {
     // Check the limits before doing any work.
-    attended.rate.map_or(Ok(()), |verdict| app.user_rate.enforce(verdict))?;
+    meta.rate.map_or(Ok(()), |verdict| app.user_rate.enforce(verdict))?;
     let class = operation.class;
     class.map_or(Ok(()), |class| app.concurrency.check_capacity(class))?;
     let mut lent = None;
-    let Received { bytes, share: _share } = match attended.rule {
+    let Received { bytes, share: _share } = match meta.rule {
         RouteKind::Probe => Received::default(),
         RouteKind::Read => {
             if parts.version == Version::HTTP_2 {
@@ -124,17 +124,17 @@ where
             lent = Some(Arc::clone(&body));
             parts.extensions.insert(Streamed {
                 body,
-                declared_bytes: attended.declared_bytes,
+                declared_bytes: meta.declared_bytes,
             });
             Received::default()
         }
         RouteKind::Write(rule) => {
             media_type::check(&parts.headers, rule, body.is_end_stream())?;
-            body::read(body, attended.declared_bytes, app, &parts).await?
+            body::read(body, meta.declared_bytes, app, &parts).await?
         }
     };
     // Take the permit only after reading, so that slow bodies cannot lock out complete requests.
-    let place = match class {
+    let permit = match class {
         Some(class) => Some(credentials::acquire_permit(app, class, &parts.headers).await?),
         None => None,
     };
@@ -144,18 +144,18 @@ where
         operation,
         parts,
         body: bytes,
-        request_id: attended.request_id(),
-        permit: Mutex::new(place),
+        request_id: meta.request_id(),
+        permit: Mutex::new(permit),
         offload: Arc::clone(&long),
         step: None,
     };
-    let mut turn = None;
+    let mut caller_permit = None;
     if call.body.len() > LARGE_BYTES {
         authenticate_before_parsing(&call).await?;
         let timeout = call.timeout().unwrap_or(app.limits.request_timeout);
-        turn = app.long_work.acquire_for_body(call.body.len(), timeout).await?;
+        caller_permit = app.long_work.acquire_for_body(call.body.len(), timeout).await?;
     }
-    let answered = offload::run(pin!(handler(call)), &long, turn).await;
+    let answered = offload::run(pin!(handler(call)), &long, caller_permit).await;
     if let Some(rest) = lent.and_then(Arc::into_inner) {
         *body = rest.into_inner();
     }
@@ -180,13 +180,13 @@ async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
 
 /// Counts the response against the node's memory budget until it has been sent. Error responses and responses to writes
 /// count only if they are large, because refusing a small one would save little memory.
-async fn count_response(app: &App, attended: &RequestMeta, response: Response) -> Result<Response, Problem> {
+async fn count_response(app: &App, meta: &RequestMeta, response: Response) -> Result<Response, Problem> {
     let (bytes, is_success) = (
         response_budget::uncounted_bytes(&response),
         response.status().is_success(),
     );
     let is_large = bytes > LARGE_BYTES;
-    let counts = match attended.rule {
+    let counts = match meta.rule {
         RouteKind::Probe => false,
         RouteKind::Read if is_success => bytes > 0,
         _ => is_large,
@@ -194,13 +194,9 @@ async fn count_response(app: &App, attended: &RequestMeta, response: Response) -
     if !counts {
         return Ok(response);
     }
-    let credentials = if is_large {
-        attended.credentials()
-    } else {
-        HeaderMap::new()
-    };
+    let credentials = if is_large { meta.credentials() } else { HeaderMap::new() };
     let held = response_budget::count_response(app, &credentials, response).await;
-    held.map_err(|problem| match attended.rule {
+    held.map_err(|problem| match meta.rule {
         // The write succeeded, so do not respond with 429, which would tell the client that nothing was written.
         RouteKind::Write(_) if is_success => Problem::new(
             Kind::CommitUnknown,

@@ -308,8 +308,8 @@ mod tests {
         // Test each character that needs escaping, and its neighbours, at various offsets in the text.
         for code in (0..0x30).chain(0x58..0x60) {
             let character = char::from(code);
-            for place in [0, 1, 15, 16, 17, 31, 32, 33, 64] {
-                texts.push(format!("{}{character}{}", "x".repeat(place), "y".repeat(40)));
+            for position in [0, 1, 15, 16, 17, 31, 32, 33, 64] {
+                texts.push(format!("{}{character}{}", "x".repeat(position), "y".repeat(40)));
             }
         }
         for text in texts {

@@ -168,12 +168,12 @@ impl MessageCache {
             _ => return Ok(None),
         };
         let revision = now.map_or(revision, |now| now.revision.max(revision));
-        let standing = RoomValidity {
+        let validity = RoomValidity {
             epoch,
             revision,
             generation: number,
         };
-        shard.rooms.insert(room, standing);
+        shard.rooms.insert(room, validity);
         Ok(Some(number))
     }
 
@@ -226,7 +226,7 @@ impl Shard {
         self.rooms
             .get(&room)
             .copied()
-            .filter(|standing| standing.epoch == epoch)
+            .filter(|validity| validity.epoch == epoch)
     }
 }
 

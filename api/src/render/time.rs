@@ -15,8 +15,8 @@ impl Rfc3339 {
         let time = Offset::UTC.to_datetime(timestamp);
         // Format the digits by hand, because jiff's formatting takes four times as long as its date conversion.
         let mut text = *b"0000-00-00T00:00:00.000Z";
-        let mut number = |place: usize, digits: usize, mut number: i16| {
-            for digit in text[place..place + digits].iter_mut().rev() {
+        let mut number = |position: usize, digits: usize, mut number: i16| {
+            for digit in text[position..position + digits].iter_mut().rev() {
                 *digit = b'0' + u8::try_from(number % 10).expect("a time after 1970 has no negative numbers");
                 number /= 10;
             }

@@ -104,8 +104,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for StallTimeout<S> {
             let mut piece = [0; COALESCE_BYTES_MAX];
             let mut rest = piece.as_mut_slice();
             for buf in bufs {
-                let (place, after) = rest.split_at_mut(buf.len());
-                place.copy_from_slice(buf);
+                let (target, after) = rest.split_at_mut(buf.len());
+                target.copy_from_slice(buf);
                 rest = after;
             }
             Pin::new(&mut self.socket).poll_write(cx, &piece[..bytes])
@@ -123,8 +123,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for StallTimeout<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if let Some(errand) = self.callback.as_ref().and_then(|errand| errand.get()) {
-            errand(&self.socket);
+        if let Some(callback) = self.callback.as_ref().and_then(|callback| callback.get()) {
+            callback(&self.socket);
             self.callback = None;
         }
         let polled = Pin::new(&mut self.socket).poll_flush(cx);

@@ -86,7 +86,7 @@ where
     Q::Answer: Send,
 {
     let (service, caller, level) = (Arc::clone(&call.app.service), intent.caller()?, intent.options.level);
-    let place = credentials::acquire_permit(&service, Class::Stream, &call.parts.headers).await?;
+    let permit = credentials::acquire_permit(&service, Class::Stream, &call.parts.headers).await?;
     let watch = Watch::new(&service, &caller, subject.topic);
     let (first, position) = match call.read(intent, subject.query.clone()).await {
         Ok(read) => (Some(read.answer), read.position),
@@ -109,7 +109,7 @@ where
         position,
     };
     tokio::spawn(async move {
-        let _place = place;
+        let _permit = permit;
         // No final event is needed, because a new stream starts with the current state.
         let Err(_end) = run.follow(watch, first).await;
     });

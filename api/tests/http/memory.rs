@@ -149,9 +149,9 @@ impl MemoryReplica {
     }
 
     /// Begins a new epoch, as if the state had been restored from a backup.
-    pub(crate) fn begin_epoch(&self, mut life: NewEpoch) {
+    pub(crate) fn begin_epoch(&self, mut new_epoch: NewEpoch) {
         let mut state = self.state.lock().unwrap();
-        while let Some(changes) = life.next(&*state).unwrap() {
+        while let Some(changes) = new_epoch.next(&*state).unwrap() {
             state.write(changes);
         }
     }

@@ -46,8 +46,8 @@ impl Machine {
         let mut syncs = time_syncs(&dir)?;
         syncs.sort_unstable();
         let micros = |quantile: f64| {
-            let place = ((syncs.len() - 1) as f64 * quantile).round() as usize;
-            syncs[place].as_secs_f64() * 1e6
+            let index = ((syncs.len() - 1) as f64 * quantile).round() as usize;
+            syncs[index].as_secs_f64() * 1e6
         };
         let cpus = read("/proc/cpuinfo")?;
         let memory = field(&read("/proc/meminfo")?, "MemTotal").unwrap_or_default();

@@ -26,21 +26,21 @@ const READ_BACK: Duration = Duration::from_millis(400);
 /// Runs all rounds. Returns whether every sampled acknowledged write was read back correctly.
 pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let subjects: Vec<SystemKind> = flags.subjects();
-    let turns = subjects.iter().map(|subject| (*subject, flags.workloads(*subject)));
-    let mut turns: Vec<(SystemKind, Vec<Workload>)> = turns.filter(|(_, works)| !works.is_empty()).collect();
+    let order = subjects.iter().map(|subject| (*subject, flags.workloads(*subject)));
+    let mut order: Vec<(SystemKind, Vec<Workload>)> = order.filter(|(_, works)| !works.is_empty()).collect();
     ensure!(
-        !turns.is_empty(),
+        !order.is_empty(),
         "none of the selected systems supports any of the selected workloads"
     );
     let machine = Machine::inspect(&flags.dir)?;
-    let participants = Participants::find(flags, &turns).await?;
-    turns.retain(|(subject, _)| participants.programs.contains_key(subject));
-    ensure!(!turns.is_empty(), "{}", participants.left_out.join("; "));
+    let participants = Participants::find(flags, &order).await?;
+    order.retain(|(subject, _)| participants.programs.contains_key(subject));
+    ensure!(!order.is_empty(), "{}", participants.left_out.join("; "));
     participants.left_out.iter().for_each(|line| print_progress(line));
     if let Some(out) = &flags.out {
         std::fs::create_dir_all(out).with_context(|| format!("failed to create {}", out.display()))?;
     }
-    print_progress(&format!("this takes about {} min", minutes(flags, &turns)));
+    print_progress(&format!("this takes about {} min", minutes(flags, &order)));
     let answers = match participants.programs.get(&SystemKind::Bare) {
         Some(_) => Some(participants.answers(flags).await?),
         None => None,
@@ -54,7 +54,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let mut figures = Figures::default();
     let mut done = 0;
     loop {
-        for (subject, works) in rotated(&turns, done) {
+        for (subject, works) in rotated(&order, done) {
             let mut system = participants.start(*subject, flags, answers.as_ref()).await?;
             for work in works {
                 let sample = system.run_workload(*work, &how).await;
@@ -87,14 +87,14 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
 }
 
 /// Rotates the order by one each round, so that the system that ran first in the previous round runs last.
-fn rotated<T>(turns: &[T], round: u64) -> impl Iterator<Item = &T> {
-    let first = (round % turns.len() as u64) as usize;
-    turns[first..].iter().chain(&turns[..first])
+fn rotated<T>(order: &[T], round: u64) -> impl Iterator<Item = &T> {
+    let first = (round % order.len() as u64) as usize;
+    order[first..].iter().chain(&order[..first])
 }
 
-fn minutes(flags: &Run, turns: &[(SystemKind, Vec<Workload>)]) -> u64 {
-    let works: u32 = turns.iter().map(|(_, works)| works.len() as u32).sum();
-    let round = (flags.warm_up + flags.duration + READ_BACK) * works + START_AND_STOP * turns.len() as u32;
+fn minutes(flags: &Run, order: &[(SystemKind, Vec<Workload>)]) -> u64 {
+    let works: u32 = order.iter().map(|(_, works)| works.len() as u32).sum();
+    let round = (flags.warm_up + flags.duration + READ_BACK) * works + START_AND_STOP * order.len() as u32;
     (round.as_secs() * flags.rounds).div_ceil(60)
 }
 
@@ -152,7 +152,7 @@ struct Participants {
 impl Participants {
     /// # Errors
     /// If a selected system is not installed.
-    async fn find(flags: &Run, turns: &[(SystemKind, Vec<Workload>)]) -> Result<Self> {
+    async fn find(flags: &Run, order: &[(SystemKind, Vec<Workload>)]) -> Result<Self> {
         let own = std::env::current_exe().context("failed to find this program's path")?;
         let beside = match &flags.quorate {
             Some(named) => named.clone(),
@@ -166,7 +166,7 @@ impl Participants {
             left_out: Vec::new(),
             quorate: beside.clone(),
         };
-        for (subject, _) in turns {
+        for (subject, _) in order {
             let (binary, version) = match subject {
                 SystemKind::Quorate => {
                     let binary = quorate()?;
@@ -259,7 +259,7 @@ mod tests {
 
     #[test]
     fn the_order_rotates_by_one_each_round() {
-        let turn = |round| rotated(&["a", "b", "c"], round).copied().collect::<String>();
-        assert_eq!([turn(0), turn(1), turn(2), turn(3)], ["abc", "bca", "cab", "abc"]);
+        let order = |round| rotated(&["a", "b", "c"], round).copied().collect::<String>();
+        assert_eq!([order(0), order(1), order(2), order(3)], ["abc", "bca", "cab", "abc"]);
     }
 }

@@ -208,14 +208,14 @@ mod tests {
         servers
             .start("one", &sh, vec!["-c".into(), script.into()])
             .expect("it starts");
-        let patience = quorate_torture::wait::Deadline::new("it ends", READY_WITHIN);
-        let told = loop {
+        let deadline = quorate_torture::wait::Deadline::new("it ends", READY_WITHIN);
+        let error = loop {
             match servers.check() {
-                Err(told) => break told.to_string(),
-                Ok(()) => patience.wait_or_fail("it runs").await.expect("it ends"),
+                Err(error) => break error.to_string(),
+                Ok(()) => deadline.wait_or_fail("it runs").await.expect("it ends"),
             }
         };
-        assert!(told.contains("one has exited") && told.contains("no disk"), "{told}");
+        assert!(error.contains("one has exited") && error.contains("no disk"), "{error}");
         let folder = servers.path("");
         assert!(folder.is_dir());
         drop(servers);
@@ -230,9 +230,9 @@ mod tests {
         let args = |script: &str| vec!["-c".to_owned(), script.to_owned()];
         servers.run("good", &sh, args("exit 0")).await.expect("it ends well");
         servers.check().expect("a finished program is not a server");
-        let told = servers.run("bad", &sh, args("echo no room; exit 3")).await;
-        let told = told.expect_err("it fails").to_string();
-        assert!(told.contains("bad has failed") && told.contains("no room"), "{told}");
+        let error = servers.run("bad", &sh, args("echo no room; exit 3")).await;
+        let error = error.expect_err("it fails").to_string();
+        assert!(error.contains("bad has failed") && error.contains("no room"), "{error}");
     }
 
     #[tokio::test]
@@ -248,9 +248,9 @@ mod tests {
             ready.display()
         );
         servers.start("one", &sh, vec!["-c".into(), script]).expect("it starts");
-        let patience = quorate_torture::wait::Deadline::new("it is ready", READY_WITHIN);
+        let deadline = quorate_torture::wait::Deadline::new("it is ready", READY_WITHIN);
         while !ready.exists() {
-            patience.wait_or_fail("it is not").await.expect("it is soon");
+            deadline.wait_or_fail("it is not").await.expect("it is soon");
         }
         drop(servers);
         assert!(ended.exists());

@@ -250,11 +250,11 @@ impl Run<'_> {
         let before = self.node.memory()?;
         let seen = Arc::new(Mutex::new(Observations::default()));
         let mut tasks = JoinSet::new();
-        let mut places = Vec::new();
+        let mut progresses = Vec::new();
         for (n, (reader, _)) in self.open(readers, &rooms).await?.into_iter().enumerate() {
-            let place = Arc::new(Progress::default());
-            places.push((n % rooms.len(), place.clone()));
-            tasks.spawn(reader.follow(place, seen.clone(), self.clock));
+            let progress = Arc::new(Progress::default());
+            progresses.push((n % rooms.len(), progress.clone()));
+            tasks.spawn(reader.follow(progress, seen.clone(), self.clock));
         }
         tokio::time::sleep(SETTLE).await;
         let listening = self.node.memory()?;
@@ -273,7 +273,7 @@ impl Run<'_> {
                 .map(|room| self.send_steadily(room, per_second, TEXT_BYTES)),
         )
         .await?;
-        self.wait_all_delivered(&places, &sent).await?;
+        self.wait_all_delivered(&progresses, &sent).await?;
         let (cpu, lasted) = (self.node.cpu()? - cpu, begun.elapsed());
         let written_out = match (written_before, self.events_encoded().await) {
             (Some(before), Some(after)) => Some(after - before),
@@ -309,11 +309,11 @@ impl Run<'_> {
     }
 
     /// Waits until every reader has the last message of its room. The readers check for gaps themselves.
-    async fn wait_all_delivered(&self, places: &[(usize, Arc<Progress>)], sent: &[u64]) -> Result<()> {
+    async fn wait_all_delivered(&self, readers: &[(usize, Arc<Progress>)], sent: &[u64]) -> Result<()> {
         eventually("every reader has every message", ARRIVES_WITHIN, async || {
-            let behind = places
+            let behind = readers
                 .iter()
-                .filter(|(room, place)| place.seq.load(Ordering::Relaxed) < sent[*room])
+                .filter(|(room, progress)| progress.seq.load(Ordering::Relaxed) < sent[*room])
                 .count();
             if behind == 0 {
                 Ok(())

@@ -190,11 +190,11 @@ impl Reader {
     }
 
     /// Reads until the stream ends or fails, and records the deliveries and the reason for the end.
-    pub(crate) async fn follow(mut self, place: Arc<Progress>, seen: Arc<Mutex<Observations>>, clock: Clock) {
+    pub(crate) async fn follow(mut self, progress: Arc<Progress>, seen: Arc<Mutex<Observations>>, clock: Clock) {
         let why = loop {
             match self.next().await {
                 Ok(Some(frame)) => {
-                    if let Err(error) = take(&frame, &place, &seen, clock) {
+                    if let Err(error) = take(&frame, &progress, &seen, clock) {
                         break format!("{error:#}");
                     }
                 }
@@ -206,14 +206,14 @@ impl Reader {
     }
 }
 
-fn take(frame: &Frame, place: &Progress, seen: &Mutex<Observations>, clock: Clock) -> Result<()> {
+fn take(frame: &Frame, progress: &Progress, seen: &Mutex<Observations>, clock: Clock) -> Result<()> {
     match frame.event.as_str() {
         "bookmark" => return Ok(()),
         "message" => {}
         other => bail!("unexpected event {other}: {frame:?}"),
     }
     let message = message(frame)?;
-    let before = place.seq.swap(message.seq, Ordering::Relaxed);
+    let before = progress.seq.swap(message.seq, Ordering::Relaxed);
     ensure!(message.seq == before + 1, "message {} came after {before}", message.seq);
     let took = clock.since(message.text)?;
     seen.lock().expect("no holder panics").times.push(took);

@@ -47,11 +47,11 @@ impl Run<'_> {
         let given_up_before = self.dropped_readers().await?;
         let seen = Arc::new(Mutex::new(Observations::default()));
         let mut tasks = JoinSet::new();
-        let mut places = Vec::new();
+        let mut readers = Vec::new();
         for (reader, _) in self.open(FAST_READERS, std::slice::from_ref(&room)).await? {
-            let place = Arc::new(Progress::default());
-            places.push((0, place.clone()));
-            tasks.spawn(reader.follow(place, seen.clone(), self.clock));
+            let progress = Arc::new(Progress::default());
+            readers.push((0, progress.clone()));
+            tasks.spawn(reader.follow(progress, seen.clone(), self.clock));
         }
         let slow_user = user(0);
         let open_slow = || Reader::open(self.address, &room, &slow_user, None, Some(SLOW_RECEIVE_BYTES));
@@ -70,7 +70,7 @@ impl Run<'_> {
             sent = self.send_steadily(&room, LARGE_PER_SECOND, LARGE_TEXT_BYTES) => sent?,
             failed = watch => { failed?; unreachable!("the loop never ends") }
         };
-        self.wait_all_delivered(&places, &[sent]).await?;
+        self.wait_all_delivered(&readers, &[sent]).await?;
         let lasted = begun.elapsed();
         tasks.shutdown().await;
         let seen = std::mem::take(&mut *seen.lock().expect("no holder panics"));
@@ -94,11 +94,13 @@ impl Run<'_> {
             }
         })
         .await?;
-        let mut told = 0;
+        let mut notified = 0;
         for (reader, first) in slow_readers {
-            told += usize::from(self.read_late(reader, first, &room, sent).await?);
+            notified += usize::from(self.read_late(reader, first, &room, sent).await?);
         }
-        eprintln!("{slow} slow readers were given up, {told} of them were told so; all resumed where they had stopped");
+        eprintln!(
+            "{slow} slow readers were given up, {notified} of them were told so; all resumed where they had stopped"
+        );
         Ok(())
     }
 

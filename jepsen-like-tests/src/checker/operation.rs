@@ -60,10 +60,10 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
                 });
             }
             (process, _) => {
-                let place = open
+                let index = open
                     .remove(&process)
                     .with_context(|| format!("event {} ends an operation that never began", event.index))?;
-                let operation = &mut all[place];
+                let operation = &mut all[index];
                 ensure!(
                     operation.start.f == event.f && operation.start.key == event.key,
                     "event {} does not match its process's open operation: the operation name or the key differs",

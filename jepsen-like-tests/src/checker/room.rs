@@ -286,8 +286,8 @@ fn diverged(pages: &[(u64, &Page)]) -> Vec<Violation> {
     };
     let differs = |(node, other): &(u64, &Page)| {
         let longer = page.len().max(other.len());
-        let place = (0..longer).find(|place| page.get(*place) != other.get(*place))?;
-        let seq = page.get(place).or(other.get(place)).map_or(0, |(seq, _)| *seq);
+        let index = (0..longer).find(|index| page.get(*index) != other.get(*index))?;
+        let seq = page.get(index).or(other.get(index)).map_or(0, |(seq, _)| *seq);
         Some(Violation::Diverged {
             nodes: (*first, *node),
             seq,
@@ -398,7 +398,7 @@ fn torn(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     whole.sort_unstable();
     for read in &room.reads {
         let after = whole.partition_point(|(first, _, _)| *first <= read.last_seq);
-        if let Some((_, last, batch)) = after.checked_sub(1).map(|place| whole[place])
+        if let Some((_, last, batch)) = after.checked_sub(1).map(|position| whole[position])
             && read.last_seq < last
         {
             found.push(Violation::ReadPartialBatch {
@@ -454,7 +454,7 @@ fn misread(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
 /// An operation with its position in the room's order.
 struct Ordered {
     /// The sort key: `2 * seq` for a send, and `2 * last_seq + 1` for a read.
-    place: u64,
+    position: u64,
     index: u64,
     invoke_ns: u64,
     complete_ns: u64,
@@ -471,19 +471,19 @@ fn not_linearizable(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
         };
         let (index, invoke_ns, complete_ns) = (send.index, send.invoke_ns, send.complete_ns.unwrap_or(u64::MAX));
         ordered.extend(seq.map(|seq| Ordered {
-            place: 2 * seq,
+            position: 2 * seq,
             index,
             invoke_ns,
             complete_ns,
         }));
     }
     ordered.extend(room.reads.iter().map(|read| Ordered {
-        place: 2 * read.last_seq + 1,
+        position: 2 * read.last_seq + 1,
         index: read.index,
         invoke_ns: read.invoke_ns,
         complete_ns: read.complete_ns,
     }));
-    ordered.sort_by_key(|operation| (operation.place, operation.invoke_ns));
+    ordered.sort_by_key(|operation| (operation.position, operation.invoke_ns));
     let mut found = Vec::new();
     // The earliest moment for the next operation, and the event index of the operation that set it.
     let (mut moment, mut set_by) = (0, 0);

@@ -36,7 +36,7 @@ impl Cluster {
 
     /// Checks that the nodes' wall clocks can be changed.
     pub fn has_movable_clocks(&self) -> Result<(), Reason> {
-        match (self.levers, clocks::library()) {
+        match (self.preloads, clocks::library()) {
             (true, Some(_)) => Ok(()),
             (true, None) => Err("libfaketime is not installed (Debian package faketime)".to_owned()),
             (false, _) => Err("the nodes were started with the machine's own clock".to_owned()),
@@ -56,7 +56,7 @@ impl Cluster {
 
     /// Checks that the nodes' syncs can be made to fail.
     pub fn has_failing_syncs(&self) -> Result<(), Reason> {
-        match (self.levers, has_failing_syncs()) {
+        match (self.preloads, has_failing_syncs()) {
             (true, true) => Ok(()),
             (true, false) => Err("libfiu is not installed (Debian package fiu-utils)".to_owned()),
             (false, _) => Err("the nodes were started without libfiu".to_owned()),
@@ -193,7 +193,7 @@ impl Cluster {
     /// Sets the node's wall clock to `offset_s` seconds from the real time.
     pub fn set_clock(&self, id: u64, offset_s: i64) -> Result<()> {
         let node = self.current_or_former(id);
-        node.levers
+        node.preloads
             .as_ref()
             .context("the node has no movable clock")?
             .set_clock(offset_s)
@@ -203,7 +203,7 @@ impl Cluster {
     pub fn fail_syncs(&self, id: u64, syncs: SyncCall) -> Result<()> {
         let node = self.node(id);
         let pid = node.process.id().context("the node was never started")?;
-        node.levers
+        node.preloads
             .as_ref()
             .context("the node was started without libfiu")?
             .fail(pid, syncs)

@@ -93,8 +93,8 @@ impl Flow {
         self.resets.send_modify(|count| *count += 1);
     }
 
-    pub(super) fn set_impairment(&self, weather: Impairment) {
-        *self.impairment.write().expect("no holder of this lock panics") = weather;
+    pub(super) fn set_impairment(&self, impairment: Impairment) {
+        *self.impairment.write().expect("no holder of this lock panics") = impairment;
     }
 
     /// Subtracts forwarded bytes from the number that may still pass, and blocks this direction of the link when none
@@ -113,18 +113,18 @@ impl Flow {
 
     /// Applies the configured corruption to a chunk, and returns how long to delay it.
     fn impair(&self, chunk: &mut [u8]) -> Duration {
-        let weather = self.impairment.read().expect("no holder of this lock panics");
-        if *weather == Impairment::default() {
+        let impairment = self.impairment.read().expect("no holder of this lock panics");
+        if *impairment == Impairment::default() {
             return Duration::ZERO;
         }
         let mut rng = rand::rng();
-        if !chunk.is_empty() && rng.random_bool(weather.corrupt) {
+        if !chunk.is_empty() && rng.random_bool(impairment.corrupt) {
             let at = rng.random_range(0..chunk.len());
             chunk[at] ^= 1 << rng.random_range(0..8);
         }
-        match weather.delay.is_empty() {
-            true => weather.delay.start,
-            false => rng.random_range(weather.delay.clone()),
+        match impairment.delay.is_empty() {
+            true => impairment.delay.start,
+            false => rng.random_range(impairment.delay.clone()),
         }
     }
 }

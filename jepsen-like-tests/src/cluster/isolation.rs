@@ -88,8 +88,8 @@ fn set_up() -> Result<Isolation> {
     let folder = Path::new(RUN_DIR).join("quorate-torture");
     // Skip the setup if an earlier call has done it.
     if !folder.is_dir() {
-        for place in [RUN_DIR, SHARED_MEMORY] {
-            run("mount", &["-t", "tmpfs", "quorate-torture", place])?;
+        for directory in [RUN_DIR, SHARED_MEMORY] {
+            run("mount", &["-t", "tmpfs", "quorate-torture", directory])?;
         }
         std::fs::create_dir_all(Path::new(RUN_DIR).join("netns"))?;
         std::fs::create_dir_all(&folder)?;

@@ -86,7 +86,7 @@ pub struct Options {
     disks: Option<SmallDisks>,
     clocks: BTreeMap<u64, SkewedClock>,
     isolation: Option<Isolation>,
-    levers: bool,
+    preloads: bool,
     named_peers: bool,
     binary: Option<PathBuf>,
     data: Option<PathBuf>,
@@ -149,7 +149,7 @@ impl Options {
     /// Preloads libfaketime and libfiu, if installed, so that tests can change clocks and fail syncs while the nodes
     /// run.
     pub fn preload_fault_libraries(mut self) -> Self {
-        self.levers = true;
+        self.preloads = true;
         self
     }
 
@@ -250,7 +250,7 @@ impl Options {
             _work_disk: work_disk,
             disks: self.disks,
             clocks: self.clocks,
-            levers: self.levers,
+            preloads: self.preloads,
             names: names.transpose()?,
             active_faults: FaultRegistry::default(),
             test: std::thread::current().id(),
@@ -286,7 +286,7 @@ pub struct Node {
     url: String,
     data: PathBuf,
     process: Process,
-    levers: Option<Preloads>,
+    preloads: Option<Preloads>,
     /// This field is declared after `process`, so that the disk is dropped after the process.
     disk: Option<LoopDisk>,
 }
@@ -347,7 +347,7 @@ pub struct Cluster {
     _work_disk: Option<LoopDisk>,
     disks: Option<SmallDisks>,
     clocks: BTreeMap<u64, SkewedClock>,
-    levers: bool,
+    preloads: bool,
     /// `None` if the nodes address each other by IP address.
     names: Option<FakeNameServer>,
     /// The record of active faults, which coordinates concurrent fault injectors.
@@ -366,7 +366,7 @@ impl Cluster {
             disks: None,
             clocks: BTreeMap::new(),
             isolation: None,
-            levers: false,
+            preloads: false,
             named_peers: false,
             binary: None,
             data: None,
@@ -420,13 +420,13 @@ impl Cluster {
         if self.namespaces.is_some() {
             process = process.wrapped_in(Namespaces::nsenter_command(slot));
         }
-        let levers = match self.levers {
+        let preloads = match self.preloads {
             true => Some(Preloads::installed(self.folder.path(), id)?),
             false => None,
         };
         let name_library = self.names.as_ref().map(|names| names.library.display().to_string());
-        if let Some(levers) = &levers {
-            process = process.wrapped_in(levers.wrapper(name_library.as_deref()));
+        if let Some(preloads) = &preloads {
+            process = process.wrapped_in(preloads.wrapper(name_library.as_deref()));
         } else if let Some(library) = &name_library {
             process = process.wrapped_in(vec!["env".to_owned(), format!("LD_PRELOAD={library}")]);
         }
@@ -445,7 +445,7 @@ impl Cluster {
             url: self.url_at(self.block.client(slot)),
             data,
             process,
-            levers,
+            preloads,
             disk,
         };
         let before = self.write_roster().nodes.insert(id, Arc::new(node));
@@ -663,18 +663,18 @@ impl Cluster {
     /// Waits until one of these nodes claims to be leader and has the highest term among them. The term matters because
     /// a partitioned or paused node may still believe that it is leader.
     pub async fn leader_among(&self, ids: &[u64]) -> Result<u64> {
-        let patience = Deadline::new("one of the nodes leads", LEADER_TIMEOUT);
+        let deadline = Deadline::new("one of the nodes leads", LEADER_TIMEOUT);
         loop {
             match self.leader_claims(ids).await {
                 Ok(claims) => match claims.iter().max() {
                     Some((_, true, id)) => return Ok(*id),
                     _ => {
-                        patience
+                        deadline
                             .wait_or_fail(format!("(term, leads, node): {claims:?}"))
                             .await?
                     }
                 },
-                Err(why) => patience.wait_or_fail(why).await?,
+                Err(why) => deadline.wait_or_fail(why).await?,
             }
         }
     }

@@ -58,13 +58,13 @@ impl Namespaces {
 
     /// Creates the slot's namespace unless it exists.
     pub(super) fn create(&self, slot: u64, address: IpAddr) -> Result<()> {
-        let mut places = self.addresses.lock().expect("no holder of this lock panics");
-        if places.contains_key(&slot) {
+        let mut addresses = self.addresses.lock().expect("no holder of this lock panics");
+        if addresses.contains_key(&slot) {
             return Ok(());
         }
         let (name, near) = (name(slot), format!("veth-{slot}"));
         run("ip", &["netns", "add", &name])?;
-        places.insert(slot, address);
+        addresses.insert(slot, address);
         let words = format!("link add {near} type veth peer name eth0 netns {name}");
         run("ip", &words.split(' ').collect::<Vec<_>>())?;
         run("ip", &["link", "set", &near, "master", BRIDGE, "up"])?;

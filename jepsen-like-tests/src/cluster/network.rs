@@ -190,8 +190,8 @@ impl Network {
     }
 
     /// Sets the delay and corruption of the traffic from one node to the other.
-    pub fn set_link_quality(&self, from: u64, to: u64, weather: Impairment) {
-        self.flow(from, to).set_impairment(weather);
+    pub fn set_link_quality(&self, from: u64, to: u64, impairment: Impairment) {
+        self.flow(from, to).set_impairment(impairment);
     }
 
     /// Sets the round-trip time between all pairs of nodes.

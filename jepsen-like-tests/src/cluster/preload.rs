@@ -50,15 +50,15 @@ struct Clock {
 impl Preloads {
     /// Sets up those libraries that are installed, with the node's control files in `folder`.
     pub(super) fn installed(folder: &Path, id: u64) -> Result<Self> {
-        let levers = Self {
+        let preloads = Self {
             clock: clocks::library().map(|library| Clock {
                 library,
                 file: folder.join(format!("node-{id}.clock")),
             }),
             control_fifo: has_failing_syncs().then(|| folder.join(format!("node-{id}.syncs"))),
         };
-        levers.set_clock(0)?;
-        Ok(levers)
+        preloads.set_clock(0)?;
+        Ok(preloads)
     }
 
     /// Returns a command prefix that execs the process with these libraries and `other_library` preloaded.
@@ -133,7 +133,7 @@ mod tests {
 
     fn shell(script: &str) -> (tempfile::TempDir, Preloads, Process) {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let levers = Preloads::installed(folder.path(), 1).expect("files can be written");
+        let preloads = Preloads::installed(folder.path(), 1).expect("files can be written");
         let log = folder.path().join("log");
         let args = vec![
             "-c".into(),
@@ -141,8 +141,8 @@ mod tests {
             "sh".into(),
             folder.path().display().to_string(),
         ];
-        let process = Process::new("/bin/sh".into(), args, log).wrapped_in(levers.wrapper(None));
-        (folder, levers, process)
+        let process = Process::new("/bin/sh".into(), args, log).wrapped_in(preloads.wrapper(None));
+        (folder, preloads, process)
     }
 
     #[tokio::test]
@@ -151,13 +151,13 @@ mod tests {
             return eprintln!("SKIPPED a_running_process_sees_its_clock_jump: libfaketime is not installed");
         }
         // Each `date` is a new process, but it reads the same offset file as the shell.
-        let (folder, levers, process) = shell("date +%s; while [ ! -e \"$1/go\" ]; do sleep 0.01; done; date +%s");
+        let (folder, preloads, process) = shell("date +%s; while [ ! -e \"$1/go\" ]; do sleep 0.01; done; date +%s");
         process.start().expect("a shell can be started");
         let first = crate::wait::eventually("the first time", Duration::from_secs(10), async || {
             process.log_tail(100).trim().parse::<i64>()
         });
         let first = first.await.expect("date answers");
-        levers.set_clock(-7200).expect("the file can be written");
+        preloads.set_clock(-7200).expect("the file can be written");
         std::fs::write(folder.path().join("go"), "").expect("the folder is there");
         process
             .wait_exit(Duration::from_secs(10))
@@ -175,14 +175,14 @@ mod tests {
         }
         // dd waits for its input, writes it, syncs the data and reports the result.
         let script = "exec dd if=\"$1/in\" of=\"$1/out\" conv=fdatasync";
-        let (folder, levers, process) = shell(script);
+        let (folder, preloads, process) = shell(script);
         let input = folder.path().join("in");
         nix::unistd::mkfifo(&input, nix::sys::stat::Mode::S_IRWXU).expect("a pipe can be made");
         process.start().expect("a shell can be started");
         let pid = process.id().expect("it was started");
         let writer = std::fs::File::options();
         crate::wait::eventually("dd accepts the command", Duration::from_secs(10), async || {
-            levers.fail(pid, SyncCall::Fdatasync)
+            preloads.fail(pid, SyncCall::Fdatasync)
         })
         .await
         .expect("it listens");

@@ -106,11 +106,11 @@ impl Process {
 
     /// Waits until the process exits.
     pub async fn wait_exit(&self, within: Duration) -> Result<ExitStatus> {
-        let patience = Deadline::new("the process exits", within);
+        let deadline = Deadline::new("the process exits", within);
         loop {
             match self.ended() {
                 Some(status) => return Ok(status),
-                None => patience.wait_or_fail("it still runs").await?,
+                None => deadline.wait_or_fail("it still runs").await?,
             }
         }
     }

@@ -65,10 +65,10 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
 }
 
 /// Waits for all background repairs, and adds their errors to `failures`.
-async fn repairs(book: &FaultRegistry, failures: &mut Vec<String>) {
+async fn repairs(registry: &FaultRegistry, failures: &mut Vec<String>) {
     // A repair may start another one.
     loop {
-        let mut repairs = book.take_repairs();
+        let mut repairs = registry.take_repairs();
         if repairs.is_empty() {
             return;
         }
@@ -104,12 +104,12 @@ async fn restart_and_replace(cluster: &Arc<Cluster>) -> Result<()> {
 
 async fn all_ready(cluster: &Cluster) -> Result<()> {
     let ids = cluster.ids();
-    let patience = Deadline::new("all nodes are ready", ALL_READY_WITHIN);
+    let deadline = Deadline::new("all nodes are ready", ALL_READY_WITHIN);
     for id in &ids {
         while cluster.node(*id).process().is_running() {
             match cluster.is_ready(*id).await {
                 Ok(()) => break,
-                Err(why) => patience.wait_or_fail(why).await?,
+                Err(why) => deadline.wait_or_fail(why).await?,
             }
         }
     }
@@ -157,13 +157,13 @@ pub(super) async fn restart_until_ready(cluster: Arc<Cluster>, claim: Claim) -> 
     for id in claim.ids() {
         // A time-out is not an error, because other faults may keep the node from becoming ready. A node that cannot
         // start is detected later, when everything is healed.
-        let patience = Deadline::new("the node is ready", READY_WITHIN);
+        let deadline = Deadline::new("the node is ready", READY_WITHIN);
         loop {
             if cluster.node(*id).process().ended().is_some() {
                 cluster.restart(*id)?;
             }
             match cluster.is_ready(*id).await {
-                Err(why) if patience.wait_or_fail(&why).await.is_ok() => {}
+                Err(why) if deadline.wait_or_fail(&why).await.is_ok() => {}
                 _ => break,
             }
         }
@@ -178,24 +178,24 @@ mod tests {
 
     #[tokio::test]
     async fn a_failed_repair_does_not_stop_the_others() {
-        let book = FaultRegistry::default();
+        let registry = FaultRegistry::default();
         let (finished, mut seen) = tokio::sync::mpsc::unbounded_channel();
         let (failed, has_failed) = tokio::sync::oneshot::channel();
         let failing = async move {
             failed.send(()).expect("the other one waits");
             anyhow::bail!("no node can be had")
         };
-        let following = book.clone();
+        let following = registry.clone();
         let other = async move {
             has_failed.await?;
             // `repairs` picks this task up in its next round, after it has recorded the first failure.
             following.spawn_repair(async move { Ok(finished.send("done")?) });
             Ok(())
         };
-        book.spawn_repair(failing);
-        book.spawn_repair(other);
+        registry.spawn_repair(failing);
+        registry.spawn_repair(other);
         let mut failures = Vec::new();
-        repairs(&book, &mut failures).await;
+        repairs(&registry, &mut failures).await;
         assert_eq!(failures, ["no node can be had"]);
         assert_eq!(seen.recv().await, Some("done"));
     }

@@ -35,11 +35,11 @@ impl Fault for SlowNetwork {
 
     async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let most = rng.random_range(10..=200);
-        let weather = Impairment {
+        let impairment = Impairment {
             delay: Duration::from_millis(most / 4)..Duration::from_millis(most),
             ..Impairment::default()
         };
-        degrade_links(cluster, rng, &weather, &format!("up to {most} ms late")).await
+        degrade_links(cluster, rng, &impairment, &format!("up to {most} ms late")).await
     }
 }
 
@@ -62,18 +62,18 @@ impl Fault for CorruptBytes {
 
     async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
         let pieces = rng.random_range(5..=200);
-        let weather = Impairment {
+        let impairment = Impairment {
             corrupt: 1.0 / f64::from(pieces),
             ..Impairment::default()
         };
-        degrade_links(cluster, rng, &weather, &format!("one chunk in {pieces}")).await
+        degrade_links(cluster, rng, &impairment, &format!("one chunk in {pieces}")).await
     }
 }
 
 async fn degrade_links(
     cluster: &Arc<Cluster>,
     rng: &mut ChaCha8Rng,
-    weather: &Impairment,
+    impairment: &Impairment,
     how: &str,
 ) -> Result<Option<ActiveFault>> {
     let Some(only) = cluster.active_faults.claim_kind(LINK_QUALITY) else {
@@ -81,7 +81,7 @@ async fn degrade_links(
     };
     let victims = pick::all_or_some(cluster, rng, "all nodes").await;
     for (from, to) in links_of(cluster, &victims.ids) {
-        cluster.network().set_link_quality(from, to, weather.clone());
+        cluster.network().set_link_quality(from, to, impairment.clone());
     }
     let cluster = cluster.clone();
     Ok(Some(ActiveFault {

@@ -212,44 +212,46 @@ mod tests {
 
     #[test]
     fn a_node_has_one_claim_at_a_time() {
-        let book = FaultRegistry::default();
-        let claim = book
+        let registry = FaultRegistry::default();
+        let claim = registry
             .claim(&[1, 2], ExitPolicy::Expected)
             .expect("the nodes are unclaimed");
-        assert!(book.claim(&[2, 3], ExitPolicy::Expected).is_none());
-        assert_eq!(book.unclaimed(vec![1, 2, 3]), [3]);
+        assert!(registry.claim(&[2, 3], ExitPolicy::Expected).is_none());
+        assert_eq!(registry.unclaimed(vec![1, 2, 3]), [3]);
         drop(claim);
-        assert!(book.claim(&[2, 3], ExitPolicy::Expected).is_some());
+        assert!(registry.claim(&[2, 3], ExitPolicy::Expected).is_some());
     }
 
     #[test]
     fn damage_is_limited_to_a_minority_and_blocks_membership_changes() {
-        let book = FaultRegistry::default();
-        assert!(book.try_mark_damaged(1, 5) && book.try_mark_damaged(2, 5));
-        assert!(!book.try_mark_damaged(3, 5), "three of five");
-        assert!(book.try_lock_membership().is_none());
-        book.clear_damage(1);
-        assert!(book.try_mark_damaged(3, 5));
-        book.clear_damage(2);
-        book.clear_damage(3);
-        let change = book.try_lock_membership().expect("no disk is damaged");
-        assert!(!book.try_mark_damaged(4, 5), "the voters are changing");
+        let registry = FaultRegistry::default();
+        assert!(registry.try_mark_damaged(1, 5) && registry.try_mark_damaged(2, 5));
+        assert!(!registry.try_mark_damaged(3, 5), "three of five");
+        assert!(registry.try_lock_membership().is_none());
+        registry.clear_damage(1);
+        assert!(registry.try_mark_damaged(3, 5));
+        registry.clear_damage(2);
+        registry.clear_damage(3);
+        let change = registry.try_lock_membership().expect("no disk is damaged");
+        assert!(!registry.try_mark_damaged(4, 5), "the voters are changing");
         drop(change);
-        assert!(!book.try_mark_damaged(4, 2), "half of two");
-        assert!(book.try_mark_damaged(4, 3));
+        assert!(!registry.try_mark_damaged(4, 2), "half of two");
+        assert!(registry.try_mark_damaged(4, 3));
     }
 
     #[test]
     fn an_exit_is_recorded_unless_it_was_expected() {
-        let book = FaultRegistry::default();
-        let claim = book.claim(&[1], ExitPolicy::Expected).expect("the node is unclaimed");
-        book.record_exit(1, || Some("one".into()));
-        assert!(book.unexpected().is_empty());
+        let registry = FaultRegistry::default();
+        let claim = registry
+            .claim(&[1], ExitPolicy::Expected)
+            .expect("the node is unclaimed");
+        registry.record_exit(1, || Some("one".into()));
+        assert!(registry.unexpected().is_empty());
         drop(claim);
-        book.record_exit(1, || Some("one".into()));
-        book.record_exit(2, || None);
-        assert_eq!(book.unexpected(), ["one"]);
-        book.record_served_damage("node 3 serves damaged data".into());
-        assert_eq!(book.unexpected(), ["one", "node 3 serves damaged data"]);
+        registry.record_exit(1, || Some("one".into()));
+        registry.record_exit(2, || None);
+        assert_eq!(registry.unexpected(), ["one"]);
+        registry.record_served_damage("node 3 serves damaged data".into());
+        assert_eq!(registry.unexpected(), ["one", "node 3 serves damaged data"]);
     }
 }

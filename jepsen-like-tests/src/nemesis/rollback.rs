@@ -79,8 +79,8 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
     cluster.restore_data(id, &copy)?;
     std::fs::remove_dir_all(copy)?;
     cluster.restart(id)?;
-    let patience = Deadline::new("the node is refused", REFUSED_WITHIN);
-    while cluster.node(id).process().is_running() && patience.wait_or_fail("it runs").await.is_ok() {
+    let deadline = Deadline::new("the node is refused", REFUSED_WITHIN);
+    while cluster.node(id).process().is_running() && deadline.wait_or_fail("it runs").await.is_ok() {
         if cluster.is_ready(id).await.is_ok() {
             let finding = format!("node {id} is ready on an older copy of its directory");
             cluster.active_faults.record_served_damage(finding);
@@ -93,16 +93,16 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
 /// Makes the node apply a log entry that is newer than the copy of its data directory. Then waits until all other nodes
 /// have recorded on disk that the node has that entry.
 async fn wait_until_peers_store_progress(cluster: &Cluster, id: u64) -> Result<()> {
-    let patience = Deadline::new("all other nodes store the node's progress", PROGRESS_STORED_TIMEOUT);
+    let deadline = Deadline::new("all other nodes store the node's progress", PROGRESS_STORED_TIMEOUT);
     let applied = loop {
         match apply_new_entry(cluster, id).await {
             Ok(index) => break Some(index),
-            Err(error) => patience.wait_or_fail(error).await?,
+            Err(error) => deadline.wait_or_fail(error).await?,
         }
     };
     let is_unaware = |other: &u64| cluster.confirmed_index(*other, id) < applied;
     while let Some(other) = cluster.others(id).into_iter().find(is_unaware) {
-        patience.wait_or_fail(format!("node {other} has not stored it")).await?;
+        deadline.wait_or_fail(format!("node {other} has not stored it")).await?;
     }
     Ok(())
 }

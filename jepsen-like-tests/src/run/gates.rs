@@ -45,17 +45,17 @@ pub struct GateSettings<'a> {
 pub type CheckerCounts<'a> = BTreeMap<&'a str, Vec<(&'static str, u64)>>;
 
 /// Checks each minimum requirement (gate) for a conclusive run, using only data from the history.
-pub fn gates(meant: &GateSettings, measures: &RunStats, spells: &[Period], judged: &CheckerCounts) -> Vec<Gate> {
+pub fn gates(meant: &GateSettings, measures: &RunStats, periods: &[Period], judged: &CheckerCounts) -> Vec<Gate> {
     let mut gates = vec![enough_operations(measures), unknown(measures)];
     for kind in meant.kinds {
-        let of_kind: Vec<&Period> = spells.iter().filter(|spell| spell.kind == *kind).collect();
+        let of_kind: Vec<&Period> = periods.iter().filter(|period| period.kind == *kind).collect();
         gates.push(times(meant, kind, of_kind.len() as u64));
         if !of_kind.is_empty() {
             gates.push(writes_around(meant, kind, &of_kind, measures));
         }
     }
     if !meant.kinds.is_empty() {
-        gates.push(quiet(spells, measures));
+        gates.push(quiet(periods, measures));
     }
     gates.extend(
         judged
@@ -112,11 +112,11 @@ fn times(meant: &GateSettings, kind: &str, times: u64) -> Gate {
     }
 }
 
-fn writes_around(meant: &GateSettings, kind: &str, spells: &[&Period], measures: &RunStats) -> Gate {
+fn writes_around(meant: &GateSettings, kind: &str, periods: &[&Period], measures: &RunStats) -> Gate {
     let (mut before, mut during, mut after) = (0, 0, 0);
-    for spell in spells {
-        let begun = spell.begun_ns;
-        let healed = spell
+    for period in periods {
+        let begun = period.begun_ns;
+        let healed = period
             .healed_ns
             .unwrap_or(u64::MAX - WINDOW_NS)
             .max(begun + DURING_NS_MIN);
@@ -126,7 +126,7 @@ fn writes_around(meant: &GateSettings, kind: &str, spells: &[&Period], measures:
     }
     // Require no writes during faults that affect a majority, because none can be acknowledged then.
     let majority = meant.nodes / 2 + 1;
-    let can_work = spells.iter().any(|spell| (spell.nodes.len() as u64) < majority);
+    let can_work = periods.iter().any(|period| (period.nodes.len() as u64) < majority);
     Gate {
         name: format!("writes before, during and after {kind}"),
         met: before >= WRITES_MIN && after >= WRITES_MIN && (during >= WRITES_MIN || !can_work),
@@ -134,14 +134,14 @@ fn writes_around(meant: &GateSettings, kind: &str, spells: &[&Period], measures:
     }
 }
 
-fn quiet(spells: &[Period], measures: &RunStats) -> Gate {
-    let times = spells.iter().filter(|spell| spell.kind == QUIET);
+fn quiet(periods: &[Period], measures: &RunStats) -> Gate {
+    let times = periods.iter().filter(|period| period.kind == QUIET);
     let mut idle = 0;
     let mut all = 0;
-    for spell in times {
+    for period in times {
         all += 1;
-        let until = spell.healed_ns.unwrap_or(u64::MAX);
-        idle += u64::from(measures.writes_between(spell.begun_ns, until) == 0);
+        let until = period.healed_ns.unwrap_or(u64::MAX);
+        idle += u64::from(measures.writes_between(period.begun_ns, until) == 0);
     }
     Gate {
         name: "progress in quiet times".to_owned(),
@@ -185,7 +185,7 @@ mod tests {
     }
 
     /// Returns the names of the minimum requirements (gates) that the run did not meet.
-    fn missed(kinds: &[&str], measures: &RunStats, spells: &[Period], judged: u64) -> Vec<String> {
+    fn missed(kinds: &[&str], measures: &RunStats, periods: &[Period], judged: u64) -> Vec<String> {
         let kinds: Vec<String> = kinds.iter().map(|kind| (*kind).to_owned()).collect();
         let meant = GateSettings {
             nodes: 3,
@@ -194,7 +194,7 @@ mod tests {
             every_ms: 2000,
         };
         let judged = BTreeMap::from([("rooms", vec![("reads", 7), ("acknowledged messages", judged)])]);
-        let gates = gates(&meant, measures, spells, &judged);
+        let gates = gates(&meant, measures, periods, &judged);
         gates
             .into_iter()
             .filter(|gate| !gate.met)
@@ -203,9 +203,9 @@ mod tests {
     }
 
     fn three_kills() -> Vec<Period> {
-        let mut spells: Vec<Period> = [20, 40, 60].map(|at| spell(at, "kill", &[1], at, at + 5)).to_vec();
-        spells.push(spell(0, QUIET, &[], 1, 4));
-        spells
+        let mut periods: Vec<Period> = [20, 40, 60].map(|at| spell(at, "kill", &[1], at, at + 5)).to_vec();
+        periods.push(spell(0, QUIET, &[], 1, 4));
+        periods
     }
 
     #[test]
@@ -215,8 +215,8 @@ mod tests {
 
     #[test]
     fn a_fault_kind_that_occurs_too_rarely_is_reported() {
-        let spells = three_kills();
-        let missed = missed(&["kill", "pause"], &measures(|_| false), &spells, 5);
+        let periods = three_kills();
+        let missed = missed(&["kill", "pause"], &measures(|_| false), &periods, 5);
         assert_eq!(missed, ["pause came often enough"]);
         let meant = |seconds, kinds: &'static [String]| GateSettings {
             nodes: 3,
@@ -241,12 +241,12 @@ mod tests {
         let reported = ["writes before, during and after kill"];
         assert_eq!(missed(&["kill"], &measures, &three_kills(), 5), reported);
         // The same periods without acknowledged writes are acceptable if the faults affect a majority of the nodes.
-        let mut spells = three_kills();
-        spells
+        let mut periods = three_kills();
+        periods
             .iter_mut()
-            .filter(|spell| spell.kind == "kill")
-            .for_each(|spell| spell.nodes = vec![1, 2]);
-        assert_eq!(missed(&["kill"], &measures, &spells, 5), [""; 0]);
+            .filter(|period| period.kind == "kill")
+            .for_each(|period| period.nodes = vec![1, 2]);
+        assert_eq!(missed(&["kill"], &measures, &periods, 5), [""; 0]);
     }
 
     #[test]
@@ -264,9 +264,9 @@ mod tests {
             5,
         );
         assert_eq!(reported, ["progress in quiet times"]);
-        let mut spells = three_kills();
-        spells.retain(|spell| spell.kind != QUIET);
-        let reported = missed(&["kill"], &measures(|_| false), &spells, 5);
+        let mut periods = three_kills();
+        periods.retain(|period| period.kind != QUIET);
+        let reported = missed(&["kill"], &measures(|_| false), &periods, 5);
         assert_eq!(reported, ["progress in quiet times"]);
     }
 

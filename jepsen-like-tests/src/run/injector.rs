@@ -138,9 +138,9 @@ impl Injector {
             if self.kinds.values().any(|open| *open == fault.kind()) {
                 continue;
             }
-            let mut dice = self.order.plan.next_rng();
+            let mut rng = self.order.plan.next_rng();
             let since_ns = self.history().now_ns();
-            let begun = fault.begin(&self.order.stage.cluster, &mut dice);
+            let begun = fault.begin(&self.order.stage.cluster, &mut rng);
             match tokio::time::timeout(FAULT_TIMEOUT, begun).await {
                 Ok(Ok(Some(begun))) => {
                     self.order.plan.record_injected(kind);

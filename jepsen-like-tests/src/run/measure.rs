@@ -127,11 +127,11 @@ fn latency(mut us: Vec<u32>) -> Option<Latency> {
 impl RunStats {
     /// Returns the longest time without an acknowledged write, from the start of the fault until `AFTER_NS` after its
     /// end.
-    pub fn gap_ns(&self, spell: &Period) -> u64 {
-        let until = spell.healed_ns.unwrap_or(spell.begun_ns).saturating_add(AFTER_NS);
-        let from = self.written_ns.partition_point(|time| *time < spell.begun_ns);
+    pub fn gap_ns(&self, period: &Period) -> u64 {
+        let until = period.healed_ns.unwrap_or(period.begun_ns).saturating_add(AFTER_NS);
+        let from = self.written_ns.partition_point(|time| *time < period.begun_ns);
         let upto = self.written_ns.partition_point(|time| *time <= until);
-        let mut before = spell.begun_ns;
+        let mut before = period.begun_ns;
         let mut longest = 0;
         for time in &self.written_ns[from..upto] {
             longest = longest.max(time - before);
@@ -178,7 +178,7 @@ mod tests {
         assert_eq!(sends.by_second[0].expect("one ended").max_us, 500_000);
         assert_eq!(sends.by_second[1].expect("one ended").p50_us, 200_000);
         assert_eq!(measures.operations["read"].by_second[0], None);
-        let spell = Period {
+        let period = Period {
             id: 0,
             kind: "kill".to_owned(),
             what: String::new(),
@@ -189,7 +189,7 @@ mod tests {
         };
         // The longest period without acknowledged writes ends with the write at 1.9 s. The read at 1.6 s does not end
         // it, and the next such period is shorter.
-        assert_eq!(measures.gap_ns(&spell), 1_300_000_000);
+        assert_eq!(measures.gap_ns(&period), 1_300_000_000);
         assert_eq!(measures.writes_between(0, NS), 1);
     }
 }

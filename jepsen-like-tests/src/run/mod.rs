@@ -274,7 +274,7 @@ fn conclude(
             ));
         }
     }
-    let spells = periods::periods(events);
+    let periods = periods::periods(events);
     let faults = periods::faults(events);
     let measures = measure::measure(events)?;
     let meant = GateSettings {
@@ -287,7 +287,7 @@ fn conclude(
         .iter()
         .map(|verdict| (verdict.checker, verdict.required_counts()))
         .collect();
-    let gates = gates::gates(&meant, &measures, &spells, &judged);
+    let gates = gates::gates(&meant, &measures, &periods, &judged);
     let missed = gates.iter().filter(|gate| !gate.met);
     doubts.extend(missed.map(|gate| format!("not met: {}: {}", gate.name, gate.why)));
     let conclusion = Conclusion::of(failures.len(), doubts.len());

@@ -79,12 +79,12 @@ pub fn headline(
     failures: &[String],
     doubts: &[String],
     operations: u64,
-    spells: &[Period],
+    periods: &[Period],
 ) -> String {
-    let kinds: std::collections::BTreeSet<&str> = spells.iter().map(|spell| spell.kind.as_str()).collect();
+    let kinds: std::collections::BTreeSet<&str> = periods.iter().map(|period| period.kind.as_str()).collect();
     let extent = format!(
         "{operations} operations and {} faults of {} kinds",
-        spells.len(),
+        periods.len(),
         kinds.len()
     );
     match conclusion {
@@ -98,15 +98,15 @@ pub fn headline(
 }
 
 /// Summarises the faults by kind.
-pub fn by_kind(spells: &[Period], measures: &RunStats) -> BTreeMap<String, FaultStats> {
+pub fn by_kind(periods: &[Period], measures: &RunStats) -> BTreeMap<String, FaultStats> {
     let mut kinds: BTreeMap<String, FaultStats> = BTreeMap::new();
-    for spell in spells {
-        let kind = kinds.entry(spell.kind.clone()).or_default();
+    for period in periods {
+        let kind = kinds.entry(period.kind.clone()).or_default();
         kind.times += 1;
-        for node in &spell.nodes {
+        for node in &period.nodes {
             *kind.nodes.entry(*node).or_default() += 1;
         }
-        let gap_ms = measures.gap_ns(spell) / 1_000_000;
+        let gap_ms = measures.gap_ns(period) / 1_000_000;
         kind.longest_without_write_ms = kind.longest_without_write_ms.max(gap_ms);
     }
     kinds
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn the_headline_says_how_much_was_tried() {
-        let spell = Period {
+        let period = Period {
             id: 0,
             kind: "kill".to_owned(),
             what: String::new(),
@@ -141,7 +141,7 @@ mod tests {
                 &["lost".to_owned()],
                 &["skipped".to_owned()],
                 7,
-                std::slice::from_ref(&spell),
+                std::slice::from_ref(&period),
             )
         };
         assert_eq!(

@@ -90,7 +90,7 @@ fn write(history: &History, kind: &str, note: &Note, error: Option<String>) {
 
 /// Returns all faults and fault-free periods of a history, in order of their start. Skips other nemesis events.
 pub fn periods(events: &[Event]) -> Vec<Period> {
-    let mut spells: BTreeMap<u64, Period> = BTreeMap::new();
+    let mut periods: BTreeMap<u64, Period> = BTreeMap::new();
     for event in events {
         let (Process::Fault(_), Some(value)) = (event.process, &event.value) else {
             continue;
@@ -100,7 +100,7 @@ pub fn periods(events: &[Event]) -> Vec<Period> {
         };
         match note.step {
             Step::Begin => {
-                let spell = Period {
+                let period = Period {
                     id: note.fault,
                     kind: event.f.clone(),
                     what: note.what,
@@ -109,23 +109,23 @@ pub fn periods(events: &[Event]) -> Vec<Period> {
                     healed_ns: None,
                     index: event.index,
                 };
-                spells.insert(note.fault, spell);
+                periods.insert(note.fault, period);
             }
             Step::Heal => {
-                if let Some(spell) = spells.get_mut(&note.fault) {
-                    spell.healed_ns = Some(event.time_ns);
+                if let Some(period) = periods.get_mut(&note.fault) {
+                    period.healed_ns = Some(event.time_ns);
                 }
             }
         }
     }
-    spells.into_values().collect()
+    periods.into_values().collect()
 }
 
 /// Returns the faults of a history, without the fault-free periods.
 pub fn faults(events: &[Event]) -> Vec<Period> {
-    let mut spells = periods(events);
-    spells.retain(|spell| spell.kind != QUIET);
-    spells
+    let mut fault_periods = periods(events);
+    fault_periods.retain(|period| period.kind != QUIET);
+    fault_periods
 }
 
 #[cfg(test)]
@@ -140,15 +140,15 @@ mod tests {
         history.fault("kill", Some(3));
         heal(&history, "kill", 0, None);
         let events = history.events();
-        let spells = periods(&events);
-        assert_eq!(spells.len(), 2);
+        let fault_periods = periods(&events);
+        assert_eq!(fault_periods.len(), 2);
         assert_eq!(
-            (spells[0].kind.as_str(), spells[0].nodes.as_slice()),
+            (fault_periods[0].kind.as_str(), fault_periods[0].nodes.as_slice()),
             ("kill", &[2][..])
         );
-        assert_eq!((spells[0].begun_ns, spells[1].begun_ns), (5, 6));
-        assert_eq!(spells[0].what, "node 2, which leads");
-        assert_eq!(spells[0].healed_ns, Some(events[3].time_ns));
-        assert_eq!(spells[1].healed_ns, None);
+        assert_eq!((fault_periods[0].begun_ns, fault_periods[1].begun_ns), (5, 6));
+        assert_eq!(fault_periods[0].what, "node 2, which leads");
+        assert_eq!(fault_periods[0].healed_ns, Some(events[3].time_ns));
+        assert_eq!(fault_periods[1].healed_ns, None);
     }
 }

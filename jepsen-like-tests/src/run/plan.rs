@@ -34,11 +34,11 @@ pub struct Plan {
 impl Plan {
     /// Creates a plan for the fault kinds `0..kinds`.
     pub fn new(kinds: usize, seed: u64, at_once: usize, every: Duration) -> Self {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
-        dice.set_stream(PLAN_STREAM);
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        rng.set_stream(PLAN_STREAM);
         Self {
             seed,
-            rng: dice,
+            rng,
             times: vec![0; kinds],
             at_once: at_once.max(1),
             every,
@@ -59,9 +59,9 @@ impl Plan {
     /// Returns a random number generator for one attempt, so that one fault's draws do not affect later faults.
     pub fn next_rng(&mut self) -> ChaCha8Rng {
         self.attempts += 1;
-        let mut dice = ChaCha8Rng::seed_from_u64(self.seed);
-        dice.set_stream(PLAN_STREAM + self.attempts);
-        dice
+        let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
+        rng.set_stream(PLAN_STREAM + self.attempts);
+        rng
     }
 
     /// Records that a fault of this kind was injected.

@@ -19,7 +19,7 @@ const EVENTS_SHOWN_MAX: usize = 400;
 const LINE_CHARS_MAX: usize = 600;
 
 pub fn report(outcome: &Outcome, events: &[Event]) -> String {
-    let spells = periods(events);
+    let fault_periods = periods(events);
     let title = format!("torture, seed {}", outcome.settings.seed);
     let page = html! {
         (DOCTYPE)
@@ -35,8 +35,8 @@ pub fn report(outcome: &Outcome, events: &[Event]) -> String {
                 header class=(class_of(outcome.conclusion)) { h1 { (outcome.headline) } }
                 (reasons("What failed", &outcome.failures))
                 (reasons("Why it is in doubt", &outcome.doubts))
-                (time_line(outcome, &spells))
-                (faults(outcome, &spells))
+                (time_line(outcome, &fault_periods))
+                (faults(outcome, &fault_periods))
                 (verdicts(&outcome.verdicts))
                 (operations(outcome))
                 (gates(outcome))
@@ -67,13 +67,13 @@ fn reasons(title: &str, reasons: &[String]) -> Markup {
     }
 }
 
-fn time_line(outcome: &Outcome, spells: &[Period]) -> Markup {
+fn time_line(outcome: &Outcome, periods: &[Period]) -> Markup {
     let seconds = outcome.measures.by_second.len();
-    let kinds: BTreeSet<&str> = spells.iter().map(|spell| spell.kind.as_str()).collect();
+    let kinds: BTreeSet<&str> = periods.iter().map(|period| period.kind.as_str()).collect();
     let row = |kind: &str| Row {
         label: kind.to_owned(),
         class: if kind == QUIET { "quiet" } else { "fault" },
-        bars: spells.iter().filter(|spell| spell.kind == kind).map(bar).collect(),
+        bars: periods.iter().filter(|period| period.kind == kind).map(bar).collect(),
     };
     let rows: Vec<Row> = kinds.iter().map(|kind| row(kind)).collect();
     let line = |label, class, count: fn(&super::measure::Counts) -> u64| Line {
@@ -116,15 +116,15 @@ fn time_line(outcome: &Outcome, spells: &[Period]) -> Markup {
     }
 }
 
-fn bar(spell: &Period) -> (f64, f64, String) {
-    let from = spell.begun_ns as f64 / NS;
-    let to = spell.healed_ns.map_or(f64::MAX, |healed| healed as f64 / NS);
-    let lasted = spell
+fn bar(period: &Period) -> (f64, f64, String) {
+    let from = period.begun_ns as f64 / NS;
+    let to = period.healed_ns.map_or(f64::MAX, |healed| healed as f64 / NS);
+    let lasted = period
         .healed_ns
         .map_or("to the end".to_owned(), |_| format!("{:.1} s", to - from));
     let title = format!(
         "{} at {from:.1} s, {lasted}: {} (event {})",
-        spell.kind, spell.what, spell.index
+        period.kind, period.what, period.index
     );
     (from, to, title)
 }
@@ -133,7 +133,7 @@ fn ms(us: u32) -> f64 {
     f64::from(us) / 1000.0
 }
 
-fn faults(outcome: &Outcome, spells: &[Period]) -> Markup {
+fn faults(outcome: &Outcome, periods: &[Period]) -> Markup {
     html! {
         section {
             h2 { "Faults" }
@@ -165,18 +165,18 @@ fn faults(outcome: &Outcome, spells: &[Period]) -> Markup {
                 summary { "Each fault" }
                 table {
                     tr { th { "event" } th { "begun" } th { "lasted" } th { "kind" } th { "what" } }
-                    @for spell in spells.iter().filter(|spell| spell.kind != QUIET) {
+                    @for period in periods.iter().filter(|period| period.kind != QUIET) {
                         tr {
-                            td class="number" { (spell.index) }
-                            td class="number" { (format!("{:.1} s", spell.begun_ns as f64 / NS)) }
+                            td class="number" { (period.index) }
+                            td class="number" { (format!("{:.1} s", period.begun_ns as f64 / NS)) }
                             td class="number" {
-                                @match spell.healed_ns {
-                                    Some(healed) => (format!("{:.1} s", healed.saturating_sub(spell.begun_ns) as f64 / NS)),
+                                @match period.healed_ns {
+                                    Some(healed) => (format!("{:.1} s", healed.saturating_sub(period.begun_ns) as f64 / NS)),
                                     None => "to the end",
                                 }
                             }
-                            td { (spell.kind) }
-                            td { (spell.what) }
+                            td { (period.kind) }
+                            td { (period.what) }
                         }
                     }
                 }
@@ -262,13 +262,15 @@ fn excerpt(verdicts: &[Verdict], events: &[Event]) -> Markup {
         .collect();
     let mut shown: BTreeMap<u64, &Event> = BTreeMap::new();
     for index in named.iter().take(EVENTS_SHOWN_MAX) {
-        let Some(place) = usize::try_from(*index).ok().filter(|place| *place < events.len()) else {
+        let Some(position) = usize::try_from(*index).ok().filter(|position| *position < events.len()) else {
             continue;
         };
-        let begun = &events[place];
+        let begun = &events[position];
         shown.insert(*index, begun);
         if begun.kind == Kind::Invoke {
-            let end = events[place + 1..].iter().find(|event| event.process == begun.process);
+            let end = events[position + 1..]
+                .iter()
+                .find(|event| event.process == begun.process);
             shown.extend(end.map(|end| (end.index, end)));
         }
     }
@@ -330,11 +332,13 @@ fn linked(text: &str) -> Markup {
 fn numbers(text: &str) -> Vec<(std::ops::Range<usize>, u64)> {
     let mut found = Vec::new();
     for (at, _) in text.match_indices("event") {
-        let mut place = at + "event".len();
-        place += usize::from(text[place..].starts_with('s'));
+        let mut offset = at + "event".len();
+        offset += usize::from(text[offset..].starts_with('s'));
         loop {
-            let gap = text[place..].find(|c: char| !matches!(c, ' ' | ',' | '[')).unwrap_or(0);
-            let begin = place + gap;
+            let gap = text[offset..]
+                .find(|c: char| !matches!(c, ' ' | ',' | '['))
+                .unwrap_or(0);
+            let begin = offset + gap;
             let digits = text[begin..]
                 .find(|c: char| !c.is_ascii_digit())
                 .unwrap_or(text.len() - begin);
@@ -342,7 +346,7 @@ fn numbers(text: &str) -> Vec<(std::ops::Range<usize>, u64)> {
                 break;
             };
             found.push((begin..begin + digits, number));
-            place = begin + digits;
+            offset = begin + digits;
         }
     }
     found

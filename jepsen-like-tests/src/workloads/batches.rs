@@ -47,7 +47,7 @@ impl RoomWriter for Batches {
             Reply::Decided(answer) if answer.status == 201 => {
                 let seqs = answer.json()?.get("seqs").cloned();
                 let seqs = seqs.with_context(|| format!("a batch without its seqs: {answer}"))?;
-                let seq_at = |place: usize| seqs.get(place).and_then(Value::as_u64);
+                let seq_at = |index: usize| seqs.get(index).and_then(Value::as_u64);
                 let (seq, last) = (seq_at(0), seq_at(texts.len() - 1));
                 let value = Some(seqs);
                 client.record(Kind::Ok, BATCH, Entry { seq, value, ..entry });

@@ -85,15 +85,15 @@ pub(super) struct Client {
 impl Client {
     /// Creates a client. The pair of `kind` and `number` must be unique within the run.
     pub(super) fn new(stage: &Arc<RunContext>, kind: &str, number: u64) -> Self {
-        let mut dice = ChaCha8Rng::seed_from_u64(stage.seed);
+        let mut rng = ChaCha8Rng::seed_from_u64(stage.seed);
         let kind_salt = kind
             .bytes()
             .fold(0_u32, |sum, byte| sum.rotate_left(5) ^ u32::from(byte));
-        dice.set_stream(u64::from(kind_salt) << 32 | number);
+        rng.set_stream(u64::from(kind_salt) << 32 | number);
         Self {
             stage: stage.clone(),
             process: stage.history.new_client(),
-            rng: dice,
+            rng,
             name: format!("{kind}{number}"),
             asked: 0,
             avoided: BTreeMap::new(),
@@ -184,10 +184,10 @@ impl Client {
         mut node: u64,
         call: Call,
         wait: Duration,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Reply> {
         let call = call.key(&self.unique_name());
-        let until = Instant::now() + wait + patience;
+        let until = Instant::now() + wait + timeout;
         let mut unknown = None;
         loop {
             match self.send_with_wait(node, call.clone(), wait).await? {

@@ -86,7 +86,7 @@ impl Workload for Streams {
                 let last = drain_pages(&mut client, node, &room, &position).await?;
                 let mut subscriber = Subscriber::new(client, 0);
                 subscriber.room = room;
-                let patience = Deadline::new("the stream reaches the end of the room", DRAINED_WITHIN);
+                let deadline = Deadline::new("the stream reaches the end of the room", DRAINED_WITHIN);
                 while subscriber.at.after < last {
                     let begun = subscriber.connect(node, Cut::Behind(last)).await?;
                     ensure!(
@@ -95,7 +95,7 @@ impl Workload for Streams {
                     );
                     if subscriber.at.after < last {
                         let reason = format!("node {node} is at {} of {last}", subscriber.at.after);
-                        patience.wait_or_fail(reason).await?;
+                        deadline.wait_or_fail(reason).await?;
                     }
                 }
             }

@@ -61,14 +61,14 @@ pub(super) fn record(out: &mut Vec<u8>, position: Position, at_ms: u64, record: 
     let Record {
         by,
         origin,
-        deed,
+        deed: action,
         about,
         end,
         times,
     } = record;
     line(out, |line| {
         line.put("time", time(at_ms));
-        line.put("event", deed.name());
+        line.put("event", action.name());
         match end {
             AuditResult::Done => line.put("outcome", "done"),
             AuditResult::Begun => line.put("outcome", "begun"),

@@ -83,15 +83,15 @@ impl Output {
         };
         let (jobs, mut waiting) = mpsc::channel::<Job>(1);
         let stalled = Stalled::default();
-        let told = stalled.clone();
+        let thread_stalled = stalled.clone();
         let work = move || {
             while let Some(Job { lines, sync, done }) = waiting.blocking_recv() {
-                told.set(Some(Instant::now()));
+                thread_stalled.set(Some(Instant::now()));
                 sink.write(&lines);
                 if sync {
                     sink.sync();
                 }
-                told.set(None);
+                thread_stalled.set(None);
                 drop(done);
             }
         };

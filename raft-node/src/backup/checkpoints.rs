@@ -180,7 +180,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         let id = uuid::Uuid::now_v7().simple().to_string();
         self.backups.reserve_slot(&id, Instant::now())?;
-        let place = SlotGuard {
+        let slot = SlotGuard {
             backups: &self.backups,
             id: &id,
         };
@@ -224,7 +224,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         tracing::info!(%id, bytes = reader.bytes(), "started a backup");
         self.backups.fill(&id, reader, Instant::now());
-        drop(place);
+        drop(slot);
         Ok(backup)
     }
 

@@ -28,8 +28,8 @@ pub struct NewestBackup {
 
 /// Returns the user-data key for a destination. It is a hash, because a destination may contain characters that keys
 /// may not.
-pub fn key_of(place: &str) -> String {
-    format!("{KEY_PREFIX}{:032x}", xxh3_128(place.as_bytes()))
+pub fn key_of(destination: &str) -> String {
+    format!("{KEY_PREFIX}{:032x}", xxh3_128(destination.as_bytes()))
 }
 
 /// Returns the newest backup of each destination. Root can write any value under these keys, so values that do not
@@ -134,8 +134,8 @@ mod tests {
         let registry = Registry::new();
         let mut shown = BackupGauges::new(&registry).unwrap();
         let text = || TextEncoder::new().encode_to_string(&registry.gather()).unwrap();
-        let newest = |place: &str| NewestBackup {
-            place: place.to_owned(),
+        let newest = |destination: &str| NewestBackup {
+            place: destination.to_owned(),
             taken_at: "2026-01-01T00:00:00.000Z".to_owned(),
             every_s: 3600,
         };

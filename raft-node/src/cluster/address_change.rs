@@ -59,9 +59,9 @@ impl<S: StateStore> NodeCore<S> {
         client_url: String,
     ) -> Result<AdminReply, AdminRefusal> {
         self.catch_up_as_leader().await?;
-        let _turn = self.changes.try_lock_membership().ok_or_else(change_in_progress)?;
-        let standing = self.stable_membership()?;
-        let member = standing.nodes.get(&id).filter(|member| member.store_id == store_id);
+        let _guard = self.changes.try_lock_membership().ok_or_else(change_in_progress)?;
+        let members = self.stable_membership()?;
+        let member = members.nodes.get(&id).filter(|member| member.store_id == store_id);
         let Some(member) = member else {
             return Err(AdminRefusal::NotFound(format!(
                 "node {id} is not a member of this cluster"
@@ -75,7 +75,7 @@ impl<S: StateStore> NodeCore<S> {
         if *member == moved {
             return Ok(AdminReply::Done);
         }
-        let others = || standing.nodes.iter().filter(|(other, _)| **other != id);
+        let others = || members.nodes.iter().filter(|(other, _)| **other != id);
         let at_new_address = async {
             // Check the new address, so that a typo in a flag does not make a healthy node unreachable.
             match id != self.book.id || others().any(|(_, member)| member.peer_addr == moved.peer_addr) {

@@ -82,8 +82,8 @@ impl<S: StateStore> NodeCore<S> {
         };
         let shown = self.changes.progress();
         let mut changes: Vec<Change> = shown.ended.iter().cloned().collect();
-        let standing = MemberSet::of(&membership);
-        for (id, member) in standing.nodes.iter().filter(|(id, _)| !standing.voters.contains(id)) {
+        let current = MemberSet::of(&membership);
+        for (id, member) in current.nodes.iter().filter(|(id, _)| !current.voters.contains(id)) {
             let matched = replication.get(id).copied().flatten().map_or(0, |log_id| log_id.index);
             let files = if self.newest_file().is_some() {
                 "; it must also copy all files before it votes"
@@ -99,7 +99,7 @@ impl<S: StateStore> NodeCore<S> {
             let before = configs.first().cloned().unwrap_or_default();
             let detail = || "the change of voters is being committed".to_owned();
             for id in after.difference(&before) {
-                let replaces = standing.nodes.get(id).and_then(|member| member.replaces);
+                let replaces = current.nodes.get(id).and_then(|member| member.replaces);
                 changes.push(change(*id, replaces, ChangeStep::Promoting, detail()));
             }
         }
@@ -142,14 +142,14 @@ impl<S: StateStore> NodeCore<S> {
         self.catch_up_as_leader().await?;
         let begun = |change| Ok(AdminReply::Begun(change));
         let id = node.id;
-        let _turn = self.changes.membership_lock.lock().await;
+        let _guard = self.changes.membership_lock.lock().await;
         let pending = self.changes.progress().pending.clone();
         if let Some(mut pending) = pending {
             // A joining node asks to be added by itself, without `replaces`. The operator's request may arrive later,
             // so add its `replaces` to the pending change.
             if pending.node == node && pending.replaces.is_none() && replaces.is_some() {
-                let standing = self.stable_membership()?;
-                self.check_replaced(&standing, id, replaces).await?;
+                let current = self.stable_membership()?;
+                self.check_replaced(&current, id, replaces).await?;
                 pending.replaces = replaces;
                 self.changes.progress().pending = Some(pending.clone());
             }
@@ -167,8 +167,8 @@ impl<S: StateStore> NodeCore<S> {
                 "node {id} was removed from this cluster, and an id is never used again: choose a new id"
             )));
         }
-        let standing = self.stable_membership()?;
-        let known = standing.nodes.get(&id);
+        let current = self.stable_membership()?;
+        let known = current.nodes.get(&id);
         if let Some(known) = known {
             if (&known.client_url, &known.peer_addr) != (&node.client_url, &node.peer_addr) {
                 return Err(AdminRefusal::AlreadyExists(format!(
@@ -176,28 +176,29 @@ impl<S: StateStore> NodeCore<S> {
                     known.client_url, known.peer_addr
                 )));
             }
-            if !standing.voters.contains(&id) {
+            if !current.voters.contains(&id) {
                 return if replaces.is_none() || known.replaces == replaces {
                     begun(change(id, known.replaces, ChangeStep::CatchingUp, String::new()))
                 } else if known.replaces.is_none() {
-                    self.check_replaced(&standing, id, replaces).await?;
-                    let told = Member {
+                    self.check_replaced(&current, id, replaces).await?;
+                    let updated = Member {
                         replaces,
                         ..known.clone()
                     };
-                    self.commit_change(ChangeMembers::SetNodes([(id, told)].into())).await?;
+                    self.commit_change(ChangeMembers::SetNodes([(id, updated)].into()))
+                        .await?;
                     begun(change(id, replaces, ChangeStep::CatchingUp, String::new()))
                 } else {
                     Err(AdminRefusal::Conflict(format!("node {id} is being added already")))
                 };
             }
-            if replaces.is_none_or(|old| !standing.nodes.contains_key(&old)) {
+            if replaces.is_none_or(|old| !current.nodes.contains_key(&old)) {
                 return begun(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned()));
             }
         }
         if let (Some(old), Some(_)) = (replaces, known) {
             // The new node is already a voter, so only the removal of the old one remains.
-            drop(_turn);
+            drop(_guard);
             self.remove_node_as_leader(old).await?;
             return begun(change(
                 id,
@@ -206,7 +207,7 @@ impl<S: StateStore> NodeCore<S> {
                 format!("node {old} was removed"),
             ));
         }
-        for (other, member) in &standing.nodes {
+        for (other, member) in &current.nodes {
             let same = member.client_url == node.client_url || member.peer_addr == node.peer_addr;
             if same && Some(*other) != replaces {
                 return Err(AdminRefusal::AlreadyExists(format!(
@@ -215,19 +216,19 @@ impl<S: StateStore> NodeCore<S> {
                 )));
             }
         }
-        if let Some((other, _)) = standing.learner() {
+        if let Some((other, _)) = current.learner() {
             return Err(AdminRefusal::Conflict(format!(
                 "node {other} is being added: one change at a time, so try again when it has joined"
             )));
         }
-        if standing.nodes.len() >= MEMBERS_MAX + usize::from(replaces.is_some()) {
+        if current.nodes.len() >= MEMBERS_MAX + usize::from(replaces.is_some()) {
             return Err(AdminRefusal::Conflict(format!(
                 "the cluster has {} nodes; the maximum is {MEMBERS_MAX}",
-                standing.nodes.len()
+                current.nodes.len()
             )));
         }
-        self.check_replaced(&standing, id, replaces).await?;
-        self.await_live_quorum(&standing, Some(id), replaces).await?;
+        self.check_replaced(&current, id, replaces).await?;
+        self.await_live_quorum(&current, Some(id), replaces).await?;
         let pending = Pending {
             node,
             replaces,
@@ -243,9 +244,9 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Checks that node `id` may replace the node `replaces` in one change.
-    async fn check_replaced(&self, standing: &MemberSet, id: u64, replaces: Option<u64>) -> Result<(), AdminRefusal> {
+    async fn check_replaced(&self, current: &MemberSet, id: u64, replaces: Option<u64>) -> Result<(), AdminRefusal> {
         let Some(old) = replaces else { return Ok(()) };
-        if old == id || !standing.voters.contains(&old) {
+        if old == id || !current.voters.contains(&old) {
             return Err(AdminRefusal::Invalid(format!(
                 "cannot replace node {old}: it must be a voter of this cluster, and not the new node itself"
             )));
@@ -259,14 +260,14 @@ impl<S: StateStore> NodeCore<S> {
     /// gives a new leader time to contact each node before counting it as dead.
     async fn await_live_quorum(
         &self,
-        standing: &MemberSet,
+        current: &MemberSet,
         added: Option<u64>,
         removed: Option<u64>,
     ) -> Result<(), AdminRefusal> {
         let began = Instant::now();
         loop {
             let alive = self.answered_within(began.elapsed());
-            let checked = check_quorum_with(standing, &alive, added, removed);
+            let checked = check_quorum_with(current, &alive, added, removed);
             if checked.is_ok() || began.elapsed() >= self.contact.lease() {
                 return checked;
             }
@@ -278,7 +279,7 @@ impl<S: StateStore> NodeCore<S> {
         self.catch_up_as_leader().await?;
         // Take the membership lock first. That waits for any running attempt to make this node a learner, because such
         // an attempt cannot be cancelled.
-        let _turn = self.changes.membership_lock.lock().await;
+        let _guard = self.changes.membership_lock.lock().await;
         let pending = {
             let mut shown = self.changes.progress();
             let is_pending = shown.pending.as_ref().is_some_and(|pending| pending.node.id == id);
@@ -290,24 +291,24 @@ impl<S: StateStore> NodeCore<S> {
                 .record_finished(pending.change(ChangeStep::Failed, "the change was cancelled".to_owned()));
             return Ok(AdminReply::Done);
         }
-        let standing = self.stable_membership()?;
-        if !standing.nodes.contains_key(&id) {
+        let current = self.stable_membership()?;
+        if !current.nodes.contains_key(&id) {
             return Err(AdminRefusal::NotFound(format!(
                 "node {id} is not a member of this cluster"
             )));
         }
-        let is_voter = standing.voters.contains(&id);
+        let is_voter = current.voters.contains(&id);
         if is_voter {
-            if standing.voters.len() == 1 {
+            if current.voters.len() == 1 {
                 return Err(AdminRefusal::Conflict("cannot remove the only voter".to_owned()));
             }
-            if let Some((other, _)) = standing.learner() {
+            if let Some((other, _)) = current.learner() {
                 return Err(AdminRefusal::Conflict(format!(
                     "node {other} is being added: one change at a time, so try again when it has joined"
                 )));
             }
-            self.await_live_quorum(&standing, None, Some(id)).await?;
-            if !self.have_all_files(&(&standing.voters - &[id].into())).await {
+            self.await_live_quorum(&current, None, Some(id)).await?;
+            if !self.have_all_files(&(&current.voters - &[id].into())).await {
                 return Err(AdminRefusal::Conflict(
                     "the remaining nodes are still copying files: try again later".to_owned(),
                 ));

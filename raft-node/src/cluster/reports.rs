@@ -178,9 +178,9 @@ impl<S: StateStore> NodeCore<S> {
 
 /// Collects reports at startup, whenever the members change, and at a fixed interval.
 pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<S>>) {
-    let mut news = core.book.subscribe_to_removals();
+    let mut removals = core.book.subscribe_to_removals();
     loop {
-        news.borrow_and_update();
+        removals.borrow_and_update();
         let members = core.book.members();
         if !members.is_empty() {
             core.collect_reports(core.poll_timeout()).await;
@@ -199,7 +199,7 @@ pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<
         tokio::select! {
             biased;
             () = core.stopping.cancelled() => return,
-            _ = news.changed() => {}
+            _ = removals.changed() => {}
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
     }

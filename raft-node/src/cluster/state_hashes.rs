@@ -69,7 +69,7 @@ impl StateHashes {
         });
         // Compute only one hash at a time. A node that is catching up may apply many entries that request a hash at
         // once, and only the first is worth hashing.
-        let Ok(turn) = self.permit.clone().try_acquire_owned() else {
+        let Ok(permit) = self.permit.clone().try_acquire_owned() else {
             tx.send_replace(Some(Err(
                 "this node was still computing the state hash for another comparison".to_owned(),
             )));
@@ -83,7 +83,7 @@ impl StateHashes {
                 on_fatal(format!("failed to read the state to compare it: {error}"));
             }
             // Release the permit before publishing the result, so that an immediate next request finds it free.
-            drop(turn);
+            drop(permit);
             tx.send_replace(Some(result.map_err(|error| error.to_string())));
         });
     }

@@ -31,7 +31,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         let mark = PackedEntry::mark(self.clock.stamp(self.term(), self.applied.borrow().elapsed_ms));
         // Run one comparison at a time, because each costs every node a pass over its whole state.
-        let Ok(_turn) = self.verifying.try_lock() else {
+        let Ok(_guard) = self.verifying.try_lock() else {
             return Err(AdminRefusal::Conflict(
                 "a comparison of the nodes' states is already running: try again later".to_owned(),
             ));

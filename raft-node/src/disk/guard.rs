@@ -40,10 +40,10 @@ impl DiskGuard {
     }
 
     /// Records whether a majority of `voters` has enough disk space, according to the members' status replies in
-    /// `survey`. Called on the leader.
-    pub(crate) fn update_from_poll(&self, voters: &BTreeSet<u64>, survey: &MemberPoll) {
+    /// `member_poll`. Called on the leader.
+    pub(crate) fn update_from_poll(&self, voters: &BTreeSet<u64>, member_poll: &MemberPoll) {
         // A voter that did not answer does not count as low on space. If a majority is unreachable, writes stop anyway.
-        let is_low = |id: &&u64| matches!(survey.get(id), Some(Some(answer)) if answer.disk_low);
+        let is_low = |id: &&u64| matches!(member_poll.get(id), Some(Some(answer)) if answer.disk_low);
         let low = voters.iter().filter(is_low).count();
         self.set_majority(voters.len() - low <= voters.len() / 2);
     }

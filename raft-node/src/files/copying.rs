@@ -68,8 +68,8 @@ impl<S: StateStore> Files<S> {
     /// Waits until this node has an intact, synced copy. Node `from` is asked for it first.
     pub(super) async fn copy(self: &Arc<Self>, content: Content, from: u64) -> Result<(), CopyError> {
         let mut outcome = {
-            let mut under_way = self.copies.running();
-            if under_way.len() >= COPIES_MAX && !under_way.contains_key(&content.digest) {
+            let mut running = self.copies.running();
+            if running.len() >= COPIES_MAX && !running.contains_key(&content.digest) {
                 return Err(CopyError::Busy);
             }
             let begin = || {
@@ -81,7 +81,7 @@ impl<S: StateStore> Files<S> {
                 });
                 outcome
             };
-            under_way.entry(content.digest).or_insert_with(begin).clone()
+            running.entry(content.digest).or_insert_with(begin).clone()
         };
         let ended = outcome.wait_for(Option::is_some).await.ok();
         let ended = ended.and_then(|ended| ended.clone());

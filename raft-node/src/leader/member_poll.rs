@@ -66,11 +66,11 @@ pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
         drop(leadership.borrow_and_update());
         let mut pause = POLL_INTERVAL;
         if core.leads() {
-            let survey = core.poll_members().await;
+            let member_poll = core.poll_members().await;
             let voters = core.raft.voter_ids().collect();
-            core.disk.update_from_poll(&voters, &survey);
-            raising.on_poll(&core, &survey);
-            absent.on_poll(&core, &survey);
+            core.disk.update_from_poll(&voters, &member_poll);
+            raising.on_poll(&core, &member_poll);
+            absent.on_poll(&core, &member_poll);
             if let Some(advice) = core.round_trips.advice() {
                 tracing::warn!("{advice}");
             }

@@ -33,12 +33,12 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 pub(crate) struct AbsentNodes {
     /// The nodes that have waiters and do not answer, with the time since which each has been silent.
     silent: BTreeMap<u64, Instant>,
-    under_way: Option<JoinHandle<()>>,
+    in_flight: Option<JoinHandle<()>>,
 }
 
 impl AbsentNodes {
     /// Processes the members' status replies. Starts dropping the lock waiters of a node that is gone.
-    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
+    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, member_poll: &MemberPoll) {
         // If no majority answers this leader, then it is the leader that is cut off, not the others.
         if !core.holds_lease() {
             self.silent.clear();
@@ -48,16 +48,16 @@ impl AbsentNodes {
             Ok(homes) => homes,
             Err(error) => return (core.on_fatal)(error.to_string()),
         };
-        let answers = |node: &u64| matches!(survey.get(node), Some(Some(_)));
+        let answers = |node: &u64| matches!(member_poll.get(node), Some(Some(_)));
         self.silent.retain(|node, _| homes.contains(node) && !answers(node));
         for node in homes.into_iter().filter(|node| !answers(node)) {
             let since = *self.silent.entry(node).or_insert_with(Instant::now);
-            let busy = self.under_way.as_ref().is_some_and(|task| !task.is_finished());
+            let busy = self.in_flight.as_ref().is_some_and(|task| !task.is_finished());
             // A node that is no longer a member will not return, so drop its lock waiters without waiting for
             // `GONE_AFTER`.
-            if !busy && (since.elapsed() >= GONE_AFTER || !survey.contains_key(&node)) {
+            if !busy && (since.elapsed() >= GONE_AFTER || !member_poll.contains_key(&node)) {
                 tracing::info!(node, "dropping the lock waiters of a node that is gone");
-                self.under_way = Some(tokio::spawn(drop_waiters_of_node(core.clone(), node)));
+                self.in_flight = Some(tokio::spawn(drop_waiters_of_node(core.clone(), node)));
             }
         }
     }

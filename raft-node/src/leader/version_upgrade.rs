@@ -27,7 +27,7 @@ const VERSION_UPGRADE_WAIT: Duration = Duration::from_secs(2);
 /// The versions that each member's build supports, by node id. `None` if the member did not reply.
 type Builds = BTreeMap<u64, Option<Supported>>;
 
-fn builds(survey: &MemberPoll) -> Builds {
+fn builds(member_poll: &MemberPoll) -> Builds {
     let of = |(id, answer): (&u64, &Option<_>)| {
         (
             *id,
@@ -36,7 +36,7 @@ fn builds(survey: &MemberPoll) -> Builds {
                 .map(|answer: &crate::peers::frame::StatusReply| answer.versions),
         )
     };
-    survey.iter().map(of).collect()
+    member_poll.iter().map(of).collect()
 }
 
 /// Returns the highest version that all members support, if it is above `version`. Returns `None` unless all members
@@ -62,7 +62,7 @@ fn describe_blockers(wanted: u32, builds: &Builds) -> String {
 /// The leader's state for raising the version once all members support it.
 #[derive(Default)]
 pub(crate) struct VersionUpgrade {
-    under_way: Option<JoinHandle<()>>,
+    in_flight: Option<JoinHandle<()>>,
     /// The last logged description of the members that keep the cluster version from being raised.
     last_logged: String,
 }
@@ -70,13 +70,13 @@ pub(crate) struct VersionUpgrade {
 impl VersionUpgrade {
     /// Processes the members' status replies. Starts raising the cluster version if that is possible, and otherwise
     /// logs which members prevent it.
-    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &MemberPoll) {
+    pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, member_poll: &MemberPoll) {
         let version = core.applied.borrow().version;
-        let builds = builds(survey);
+        let builds = builds(member_poll);
         if let Some(to) = upgrade_target(version, &builds) {
             // Run one upgrade at a time. Its task ends when the outcome is known or the proposal has timed out.
-            if self.under_way.as_ref().is_none_or(JoinHandle::is_finished) {
-                self.under_way = Some(tokio::spawn(raise(core.clone(), builds, to)));
+            if self.in_flight.as_ref().is_none_or(JoinHandle::is_finished) {
+                self.in_flight = Some(tokio::spawn(raise(core.clone(), builds, to)));
             }
             return;
         }
@@ -96,7 +96,7 @@ impl VersionUpgrade {
 async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
     // Hold the membership lock, so that no node that might not support the new version is added meanwhile. If the lock
     // is taken, give up: the leader tries again after its next poll of the members.
-    let Some(_turn) = core.changes.try_lock_membership() else {
+    let Some(_guard) = core.changes.try_lock_membership() else {
         return;
     };
     let effective = core

@@ -46,8 +46,8 @@ const DAY_US: u64 = 24 * 3600 * 1_000_000;
 /// using. Afterwards the state records no Raft log entry as applied.
 pub fn begin_new_epoch<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
     let revision = state.read_once(|view| query::progress(view, SpaceId::MAIN))?.revision;
-    let mut life = NewEpoch::at(first_revision_of_epoch(revision.0, begins_us));
-    while let Some(changes) = state.read_once(|view| life.next(view))? {
+    let mut new_epoch = NewEpoch::at(first_revision_of_epoch(revision.0, begins_us));
+    while let Some(changes) = state.read_once(|view| new_epoch.next(view))? {
         state.write(changes, &Applied::default())?;
     }
     Ok(state.sync()?)
@@ -113,8 +113,8 @@ pub(crate) async fn bootstrap_with_progress<L: LogStore, S: StateStore>(
             config.data_dir.display()
         );
     }
-    let book = Arc::new(MemberList::new(config.id, store_id, &config.initial_cluster, None));
-    let pool = Pool::new(book.clone(), transport, metrics);
+    let member_list = Arc::new(MemberList::new(config.id, store_id, &config.initial_cluster, None));
+    let pool = Pool::new(member_list.clone(), transport, metrics);
     tracing::info!(%from, "this node has the initial state of a new cluster");
     let missing = waits_for.subscribe();
     let informed = async {

@@ -67,8 +67,8 @@ impl Survivor {
         let held = OfflineDir::hold(dir)?;
         let held = held.with_context(|| format!("{} is not the data directory of a node", dir.display()))?;
         let look = |view: &dyn quorate_state_machine::View, applied: &Applied| {
-            let standing = query::progress(view, SpaceId::MAIN)?;
-            anyhow::Ok((standing.revision, applied.clone()))
+            let progress = query::progress(view, SpaceId::MAIN)?;
+            anyhow::Ok((progress.revision, applied.clone()))
         };
         let (revision, applied) = inspect_state(&held.state_dir(), look)?.transpose()?.unwrap_or_default();
         let record = match applied.membership.is_empty() {
@@ -279,9 +279,9 @@ mod tests {
                 id: id(index),
                 payload: Bytes::new(),
             });
-            let (tell, told) = mpsc::channel();
+            let (tell, receiver) = mpsc::channel();
             log.append(entries.collect(), Box::new(move |done| tell.send(done).unwrap()));
-            told.recv().unwrap().unwrap();
+            receiver.recv().unwrap().unwrap();
         }
         drop(log);
         let sixth = node.log_dir().join("segments/000000000006.log");

@@ -114,13 +114,13 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         peer_addr: config.advertise_peer_addr.clone(),
         client_url: config.advertise_client_url.clone(),
     };
-    let book = Arc::new(MemberList::new(
+    let member_list = Arc::new(MemberList::new(
         config.id,
         store_id,
         &config.initial_cluster,
         cluster_id,
     ));
-    let pool = Pool::new(book.clone(), transport, metrics.peers.clone());
+    let pool = Pool::new(member_list.clone(), transport, metrics.peers.clone());
     let watchers = Arc::new(Watchers::default());
     let snapshots = Snapshots::open(state.clone(), &snapshot_dir).context("failed to clean up old snapshots")?;
     let machine = Machine::open(
@@ -133,13 +133,14 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         on_fatal.clone(),
     )
     .context("failed to open the state database")?
-    .with_leader_changes(book.confirmations.leader_changes.clone());
+    .with_leader_changes(member_list.confirmations.leader_changes.clone());
     let applied = machine.applied_now();
     let next_expiry = machine.next_expiry();
     let (removed, hashes) = (machine.removed(), machine.hashes());
     let tail = log.state().last;
     let (own_log, own_applied) = (log.clone(), applied.clone());
-    book.confirmations
+    member_list
+        .confirmations
         .set_own_state_reader(move || (own_log.state(), own_applied.borrow().log_id));
     let raft = Raft::new(
         config.id,
@@ -173,7 +174,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             on_fatal.clone(),
         );
         NodeCore {
-            book,
+            book: member_list,
             server: raft.server_metrics(),
             data: raft.data_metrics(),
             raft,
@@ -235,9 +236,9 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         verify_metrics: metrics.verify,
     };
     duties.spawn(config, &core);
-    let (id, told) = (config.id, core.clone());
+    let (id, notified_core) = (config.id, core.clone());
     let peers = server::serve(peer_listener, core.clone(), stop_peers, move |wiped| {
-        told.exit_for_refused_id(wiped_message(id, store_id, wiped.told_by, wiped.known));
+        notified_core.exit_for_refused_id(wiped_message(id, store_id, wiped.told_by, wiped.known));
     });
     spawn_critical("the peer server", on_fatal.clone(), peers);
     let (starting, initial, endpoints) = (core.clone(), config.initial_cluster.clone(), config.join.clone());

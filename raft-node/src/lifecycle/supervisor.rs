@@ -37,17 +37,17 @@ impl Supervisor {
     /// Sets up notifications from the environment. Returns `None` if `NOTIFY_SOCKET` is unset or unusable.
     pub fn from_environment() -> Option<Self> {
         let address = std::env::var_os("NOTIFY_SOCKET").filter(|address| !address.is_empty())?;
-        let patience = watchdog_timeout(
+        let timeout = watchdog_timeout(
             std::env::var("WATCHDOG_USEC").ok(),
             std::env::var("WATCHDOG_PID").ok(),
             std::process::id(),
         );
-        Self::at(&address, patience)
+        Self::at(&address, timeout)
             .inspect_err(|error| tracing::warn!(?address, %error, "failed to use NOTIFY_SOCKET, so systemd gets no status from this node"))
             .ok()
     }
 
-    fn at(address: &OsStr, patience: Option<Duration>) -> io::Result<Self> {
+    fn at(address: &OsStr, timeout: Option<Duration>) -> io::Result<Self> {
         let address = match address.as_bytes() {
             [b'@', name @ ..] => SocketAddr::from_abstract_name(name),
             _ => SocketAddr::from_pathname(OsString::from(address)),
@@ -58,7 +58,7 @@ impl Supervisor {
         Ok(Self {
             socket,
             address,
-            watchdog_timeout: patience,
+            watchdog_timeout: timeout,
         })
     }
 
@@ -75,7 +75,7 @@ impl Supervisor {
 
     fn ping_interval(&self) -> Duration {
         self.watchdog_timeout
-            .map_or(NOTIFY_INTERVAL, |patience| NOTIFY_INTERVAL.min(patience / 3))
+            .map_or(NOTIFY_INTERVAL, |timeout| NOTIFY_INTERVAL.min(timeout / 3))
     }
 
     fn ping_watchdog(&self) {

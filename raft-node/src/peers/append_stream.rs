@@ -308,8 +308,8 @@ impl Pace {
     }
 
     fn on_entries(&mut self, now: Instant) {
-        if let Some(told) = self.last_commit_notice.take() {
-            self.is_close = now.duration_since(told) <= HOLD_MAX;
+        if let Some(notice) = self.last_commit_notice.take() {
+            self.is_close = now.duration_since(notice) <= HOLD_MAX;
         }
     }
 

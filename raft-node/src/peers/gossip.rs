@@ -70,7 +70,7 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
         .expect("nothing panics while it holds the lock")
         .take();
     let mut waiting = waiting.expect("this task is started only once");
-    let mut places: BTreeMap<u64, Arc<Semaphore>> = BTreeMap::new();
+    let mut semaphores: BTreeMap<u64, Arc<Semaphore>> = BTreeMap::new();
     while let Some(first) = waiting.recv().await {
         tokio::time::sleep(BATCH_DELAY).await;
         let rest = std::iter::from_fn(|| waiting.try_recv().ok()).take(BATCH_MAX - 1);
@@ -79,10 +79,10 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
             continue;
         }
         for to in core.book.members().into_keys().filter(|id| *id != core.book.id) {
-            let place = places
+            let semaphore = semaphores
                 .entry(to)
                 .or_insert_with(|| Arc::new(Semaphore::new(IN_FLIGHT_MAX)));
-            let Ok(place) = Arc::clone(place).try_acquire_owned() else {
+            let Ok(permit) = Arc::clone(semaphore).try_acquire_owned() else {
                 continue;
             };
             let (pool, messages) = (Arc::clone(&core.pool), messages.iter().cloned().map(Blob).collect());
@@ -91,7 +91,7 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
                 let _ = pool
                     .call(to, Purpose::News, Request::Whisper { news: messages }, TIMEOUT)
                     .await;
-                drop(place);
+                drop(permit);
             });
         }
     }

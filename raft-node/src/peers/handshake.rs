@@ -143,7 +143,7 @@ impl From<Refusal> for HandshakeError {
 /// Performs the dialling side of the handshake.
 pub async fn handshake_outgoing(
     opened: impl Into<SecuredLink>,
-    book: &MemberList,
+    member_list: &MemberList,
     to: u64,
     purpose: Purpose,
 ) -> Result<(Wire, PeerInfo), HandshakeError> {
@@ -156,11 +156,11 @@ pub async fn handshake_outgoing(
         protocol_min: PROTOCOL_MIN,
         protocol_max: PROTOCOL_MAX,
         purpose,
-        cluster_id: book.cluster_id(),
-        from: book.id,
-        from_store: book.store_id,
+        cluster_id: member_list.cluster_id(),
+        from: member_list.id,
+        from_store: member_list.store_id,
         to,
-        to_store: book.known_store(to),
+        to_store: member_list.known_store(to),
     };
     wire.send(encode(Kind::PEER_HELLO, &hello)).await?;
     let welcome = receive(&mut wire).await?;
@@ -225,12 +225,14 @@ pub async fn handshake_outgoing(
     if greeted.id != to {
         return Err(HandshakeError::OtherNode(greeted.id, to));
     }
-    book.check(greeted.id, greeted.store_id, greeted.cluster_id.as_deref())?;
+    member_list.check(greeted.id, greeted.store_id, greeted.cluster_id.as_deref())?;
     if confirmed.is_some() {
-        let of_peer = book.confirmations.progress_of(greeted.store_id);
+        let of_peer = member_list.confirmations.progress_of(greeted.store_id);
         wire.send(encode(Kind::PEER_HELLO, &of_peer)).await?;
     }
-    let checked = book.confirmations.check_progress(to, confirmed.unwrap_or_default());
+    let checked = member_list
+        .confirmations
+        .check_progress(to, confirmed.unwrap_or_default());
     // A node that is barred from the cluster may open only bootstrap connections. It needs those to tell its peers that
     // it is barred.
     if purpose != Purpose::Bootstrap {
@@ -250,7 +252,7 @@ pub struct Wiped {
 /// store is empty, and `run` is the run id of this process. A refusal is sent to the dialler and returned as an error.
 pub async fn handshake_incoming(
     opened: impl Into<SecuredLink>,
-    book: &MemberList,
+    member_list: &MemberList,
     empty: bool,
     run: u128,
 ) -> Result<(Wire, Hello), (HandshakeError, Option<Wiped>)> {
@@ -272,56 +274,60 @@ pub async fn handshake_incoming(
         });
         return Err((error, None));
     }
-    if hello.to == book.id {
-        book.adopt_cluster_id(hello.cluster_id.as_deref(), hello.to_store);
+    if hello.to == member_list.id {
+        member_list.adopt_cluster_id(hello.cluster_id.as_deref(), hello.to_store);
     }
     // The dialler may know this node under another store id, which suggests that this node's disk was wiped. Believe
     // that only if the dialler may belong to this cluster, and this node's own log does not list its current store id.
     // Otherwise a non-member that dials an old address could shut down a healthy node.
-    let meant = hello.to == book.id && book.may_be_peer(hello.from, hello.cluster_id.as_deref());
+    let meant = hello.to == member_list.id && member_list.may_be_peer(hello.from, hello.cluster_id.as_deref());
     let wiped = hello
         .to_store
-        .filter(|known| meant && *known != book.store_id && book.known_store(book.id) != Some(book.store_id))
+        .filter(|known| {
+            meant
+                && *known != member_list.store_id
+                && member_list.known_store(member_list.id) != Some(member_list.store_id)
+        })
         .map(|known| Wiped {
             told_by: hello.from,
             known,
         });
-    let answer = match check_hello(&hello, book) {
+    let answer = match check_hello(&hello, member_list) {
         Ok(protocol) if protocol >= PROTOCOL_REPORTS => HelloReply::AcceptedV4 {
             protocol,
-            id: book.id,
-            store_id: book.store_id,
-            cluster_id: book.cluster_id(),
+            id: member_list.id,
+            store_id: member_list.store_id,
+            cluster_id: member_list.cluster_id(),
             empty,
             run,
-            confirmed: book.confirmations.progress_of(hello.from_store),
+            confirmed: member_list.confirmations.progress_of(hello.from_store),
         },
         Ok(protocol) if protocol >= PROTOCOL_FAILOVER => HelloReply::Met {
             protocol,
-            id: book.id,
-            store_id: book.store_id,
-            cluster_id: book.cluster_id(),
+            id: member_list.id,
+            store_id: member_list.store_id,
+            cluster_id: member_list.cluster_id(),
             empty,
             run,
         },
         Ok(protocol) => HelloReply::Accepted {
             protocol,
-            id: book.id,
-            store_id: book.store_id,
-            cluster_id: book.cluster_id(),
+            id: member_list.id,
+            store_id: member_list.store_id,
+            cluster_id: member_list.cluster_id(),
             empty,
         },
         Err(reason) => {
-            let known_store = book
+            let known_store = member_list
                 .known_store(hello.from)
                 .filter(|known| meant && *known != hello.from_store);
             // Treat a dialler without a cluster id as part of this cluster. It may be an empty node that uses the id of
             // a removed node, and unless it is told of the removal, it waits forever.
-            let same_cluster = hello.cluster_id.is_none() || hello.cluster_id == book.cluster_id();
+            let same_cluster = hello.cluster_id.is_none() || hello.cluster_id == member_list.cluster_id();
             HelloReply::Refused {
                 reason,
                 known_store,
-                removed: same_cluster && book.was_removed(hello.from),
+                removed: same_cluster && member_list.was_removed(hello.from),
             }
         }
     };
@@ -332,7 +338,7 @@ pub async fn handshake_incoming(
         HelloReply::Accepted { .. } | HelloReply::Met { .. } => Ok((wire, hello)),
         HelloReply::AcceptedV4 { .. } => {
             let confirmed = receive(&mut wire).await.map_err(|error| (error, None))?;
-            let checked = book.confirmations.check_progress(hello.from, confirmed);
+            let checked = member_list.confirmations.check_progress(hello.from, confirmed);
             checked.map_err(|refusal| (refusal.into(), None))?;
             Ok((wire, hello))
         }
@@ -373,11 +379,11 @@ async fn receive<T: Decode<()>>(wire: &mut Wire) -> Result<T, HandshakeError> {
 }
 
 /// Checks the dialler's `Hello`. Returns the protocol version to use, or the reason for refusing.
-fn check_hello(hello: &Hello, book: &MemberList) -> Result<u32, String> {
-    if hello.to != book.id {
+fn check_hello(hello: &Hello, member_list: &MemberList) -> Result<u32, String> {
+    if hello.to != member_list.id {
         return Err(format!(
             "this is node {}, not node {}: check the peer addresses",
-            book.id, hello.to
+            member_list.id, hello.to
         ));
     }
     let protocol = hello.protocol_max.min(PROTOCOL_MAX);
@@ -388,16 +394,17 @@ fn check_hello(hello: &Hello, book: &MemberList) -> Result<u32, String> {
         ));
     }
     if let Some(known) = hello.to_store
-        && known != book.store_id
+        && known != member_list.store_id
     {
         return Err(IdentityError::OtherStore {
-            id: book.id,
+            id: member_list.id,
             known,
-            found: book.store_id,
+            found: member_list.store_id,
         }
         .to_string());
     }
-    book.check(hello.from, hello.from_store, hello.cluster_id.as_deref())
+    member_list
+        .check(hello.from, hello.from_store, hello.cluster_id.as_deref())
         .map_err(|stranger| stranger.to_string())?;
     Ok(protocol)
 }

@@ -110,7 +110,7 @@ impl MemberList {
     }
 
     fn notify(&self) {
-        self.changed.send_modify(|news| *news += 1);
+        self.changed.send_modify(|count| *count += 1);
     }
 
     /// Returns a receiver that is notified whenever a peer that was allowed may have become disallowed.
@@ -241,7 +241,7 @@ mod tests {
         MemberList::new(1, 11, &initial, Some("c".to_owned()))
     }
 
-    fn know(book: &MemberList) {
+    fn know(member_list: &MemberList) {
         let member = |id: u64| Member {
             peer_addr: "old".into(),
             client_url: "old".into(),
@@ -249,88 +249,91 @@ mod tests {
             replaces: None,
         };
         let nodes: BTreeMap<_, _> = [1, 2, 4].map(|id| (id, member(id))).into();
-        book.set_members(&Membership::new(vec![[1, 2, 4].into()], nodes).unwrap());
+        member_list.set_members(&Membership::new(vec![[1, 2, 4].into()], nodes).unwrap());
     }
 
     #[test]
     fn before_a_membership_the_initial_nodes_are_let_in() {
-        let book = book();
-        assert_eq!(book.check(2, 99, None), Ok(()));
-        assert_eq!(book.check(9, 99, None), Err(IdentityError::NotAMember { id: 9 }));
+        let member_list = book();
+        assert_eq!(member_list.check(2, 99, None), Ok(()));
+        assert_eq!(member_list.check(9, 99, None), Err(IdentityError::NotAMember { id: 9 }));
     }
 
     #[test]
     fn a_wiped_disk_a_non_member_and_another_cluster_are_refused() {
-        let book = book();
-        know(&book);
-        assert_eq!(book.check(2, 22, Some("c")), Ok(()));
+        let member_list = book();
+        know(&member_list);
+        assert_eq!(member_list.check(2, 22, Some("c")), Ok(()));
         assert_eq!(
-            book.check(2, 23, Some("c")),
+            member_list.check(2, 23, Some("c")),
             Err(IdentityError::OtherStore {
                 id: 2,
                 known: 22,
                 found: 23
             })
         );
-        assert_eq!(book.check(3, 33, None), Err(IdentityError::NotAMember { id: 3 }));
+        assert_eq!(member_list.check(3, 33, None), Err(IdentityError::NotAMember { id: 3 }));
         assert!(matches!(
-            book.check(2, 22, Some("d")),
+            member_list.check(2, 22, Some("d")),
             Err(IdentityError::OtherCluster { .. })
         ));
     }
 
     #[test]
     fn a_peer_of_the_same_cluster_is_accepted_before_the_log_lists_it() {
-        let book = book();
-        know(&book);
-        assert_eq!(book.check(9, 99, Some("c")), Ok(()));
+        let member_list = book();
+        know(&member_list);
+        assert_eq!(member_list.check(9, 99, Some("c")), Ok(()));
     }
 
     #[test]
     fn the_cluster_id_is_adopted_only_from_a_peer_that_knows_this_store() {
-        let book = MemberList::new(1, 11, &[], None);
-        book.adopt_cluster_id(Some("x"), Some(12));
-        book.adopt_cluster_id(Some("x"), None);
-        book.adopt_cluster_id(None, Some(11));
-        assert_eq!(book.cluster_id(), None);
-        book.adopt_cluster_id(Some("c"), Some(11));
-        book.adopt_cluster_id(Some("d"), Some(11));
-        assert_eq!(book.cluster_id().as_deref(), Some("c"));
+        let member_list = MemberList::new(1, 11, &[], None);
+        member_list.adopt_cluster_id(Some("x"), Some(12));
+        member_list.adopt_cluster_id(Some("x"), None);
+        member_list.adopt_cluster_id(None, Some(11));
+        assert_eq!(member_list.cluster_id(), None);
+        member_list.adopt_cluster_id(Some("c"), Some(11));
+        member_list.adopt_cluster_id(Some("d"), Some(11));
+        assert_eq!(member_list.cluster_id().as_deref(), Some("c"));
     }
 
     #[test]
     fn a_node_that_was_removed_is_told_so() {
-        let book = book();
-        know(&book);
-        book.set_removed(Arc::new([(3, 33)].into()));
-        assert_eq!(book.check(3, 33, Some("c")), Err(IdentityError::Removed { id: 3 }));
-        assert!(book.was_removed(3) && !book.was_removed(2));
+        let member_list = book();
+        know(&member_list);
+        member_list.set_removed(Arc::new([(3, 33)].into()));
+        assert_eq!(
+            member_list.check(3, 33, Some("c")),
+            Err(IdentityError::Removed { id: 3 })
+        );
+        assert!(member_list.was_removed(3) && !member_list.was_removed(2));
     }
 
     #[test]
     fn a_node_that_is_to_be_added_may_be_asked_who_it_is() {
-        let book = book();
-        know(&book);
+        let member_list = book();
+        know(&member_list);
         let candidate = InitialMember {
             id: 5,
             peer_addr: "p5".into(),
             client_url: "u5".into(),
         };
-        book.set_candidate(Some(candidate));
-        assert_eq!(book.check(5, 55, None), Ok(()));
-        assert_eq!(book.peer_addrs(5), ["p5"]);
-        book.set_candidate(None);
-        assert_eq!(book.check(5, 55, None), Err(IdentityError::NotAMember { id: 5 }));
+        member_list.set_candidate(Some(candidate));
+        assert_eq!(member_list.check(5, 55, None), Ok(()));
+        assert_eq!(member_list.peer_addrs(5), ["p5"]);
+        member_list.set_candidate(None);
+        assert_eq!(member_list.check(5, 55, None), Err(IdentityError::NotAMember { id: 5 }));
     }
 
     #[test]
     fn the_log_wins_over_the_flags_which_are_tried_next() {
-        let book = book();
-        know(&book);
-        assert_eq!(book.peer_addrs(2), ["old", "p2"]);
-        assert_eq!(book.client_url(2).unwrap(), "old");
-        assert_eq!(book.peer_addrs(4), ["old"]);
-        assert_eq!(book.peer_addrs(3), ["p3"]);
-        assert!(book.peer_addrs(5).is_empty());
+        let member_list = book();
+        know(&member_list);
+        assert_eq!(member_list.peer_addrs(2), ["old", "p2"]);
+        assert_eq!(member_list.client_url(2).unwrap(), "old");
+        assert_eq!(member_list.peer_addrs(4), ["old"]);
+        assert_eq!(member_list.peer_addrs(3), ["p3"]);
+        assert!(member_list.peer_addrs(5).is_empty());
     }
 }

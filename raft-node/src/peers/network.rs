@@ -222,8 +222,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             let answers: BoxStream<'s, _> = Box::pin(stream::unfold(Some(answers), |answers| async move {
                 let mut answers = answers?;
                 let result = answers.next().await?;
-                let goes_on = matches!(result, Ok(Ok(_)));
-                Some((result, goes_on.then_some(answers)))
+                let succeeded = matches!(result, Ok(Ok(_)));
+                Some((result, succeeded.then_some(answers)))
             }));
             Ok(answers)
         })

@@ -138,9 +138,9 @@ impl Slot {
 }
 
 impl Pool {
-    pub fn new(book: Arc<MemberList>, transport: SharedTransport, metrics: PeerMetrics) -> Arc<Self> {
+    pub fn new(member_list: Arc<MemberList>, transport: SharedTransport, metrics: PeerMetrics) -> Arc<Self> {
         Arc::new(Self {
-            book,
+            book: member_list,
             transport,
             metrics,
             transfers: Arc::default(),

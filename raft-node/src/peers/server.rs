@@ -96,15 +96,15 @@ async fn serve_connection<S: StateStore>(
     };
     let (wire, hello) = match welcomed {
         Ok(accepted) => accepted,
-        Err((error, told)) => {
+        Err((error, reply)) => {
             match error {
                 HandshakeError::Refused { reason, .. } | HandshakeError::Unproven(reason) => {
                     refusals.say(&from.to_string(), &reason, "refused a peer");
                 }
                 error => tracing::debug!(%error, "a peer's handshake failed"),
             }
-            if let Some(told) = told {
-                wiped(told);
+            if let Some(reply) = reply {
+                wiped(reply);
             }
             return;
         }
@@ -141,14 +141,14 @@ async fn serve_while_allowed(
 
 /// Waits until the connected node fails the identity check. That happens if this node learns a membership that excludes
 /// it, or if it leaves the membership.
-async fn wait_until_disallowed(book: &MemberList, hello: &Hello) -> IdentityError {
-    let mut news = book.subscribe_to_removals();
+async fn wait_until_disallowed(member_list: &MemberList, hello: &Hello) -> IdentityError {
+    let mut removals = member_list.subscribe_to_removals();
     loop {
-        news.borrow_and_update();
-        if let Err(stranger) = book.check(hello.from, hello.from_store, hello.cluster_id.as_deref()) {
+        removals.borrow_and_update();
+        if let Err(stranger) = member_list.check(hello.from, hello.from_store, hello.cluster_id.as_deref()) {
             return stranger;
         }
-        if news.changed().await.is_err() {
+        if removals.changed().await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -297,8 +297,8 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             Some(files) => Box::pin(files.answer(request)).await,
             None => FileReply::NotYet,
         }),
-        Request::Whisper { news } => {
-            core.whispers.receive(news);
+        Request::Whisper { news: payloads } => {
+            core.whispers.receive(payloads);
             Reply::Whispered
         }
         Request::Admin { request, timeout_ms } => {

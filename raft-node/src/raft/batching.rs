@@ -33,12 +33,12 @@ mod tests {
     #[test]
     fn yields_while_the_batch_grows_up_to_a_limit() {
         assert!(!Batching::default().goes_on(0, 10), "no other task has work");
-        let mut gathering = Batching::default();
-        assert!(gathering.goes_on(3, 10));
-        assert!(!gathering.goes_on(3, 10), "the batch did not grow");
+        let mut batching = Batching::default();
+        assert!(batching.goes_on(3, 10));
+        assert!(!batching.goes_on(3, 10), "the batch did not grow");
         assert!(!Batching::default().goes_on(10, 10), "the batch is full");
-        let mut gathering = Batching::default();
-        let yields = (1..).take_while(|more| gathering.goes_on(*more, usize::MAX)).count();
+        let mut batching = Batching::default();
+        let yields = (1..).take_while(|more| batching.goes_on(*more, usize::MAX)).count();
         assert_eq!(yields, 3, "yields are bounded even if work keeps arriving");
     }
 }

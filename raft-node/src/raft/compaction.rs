@@ -116,8 +116,8 @@ fn threshold_min(bytes_max: u64) -> u64 {
 
 /// Returns a random threshold up to an eighth below `bytes_max`. All nodes have the same log, so with the same
 /// threshold they would all take a snapshot at the same moment.
-fn random_threshold(bytes_max: u64, dice: &mut impl Rng) -> u64 {
-    dice.random_range(threshold_min(bytes_max)..=bytes_max)
+fn random_threshold(bytes_max: u64, rng: &mut impl Rng) -> u64 {
+    rng.random_range(threshold_min(bytes_max)..=bytes_max)
 }
 
 async fn compact<S: StateStore>(

@@ -153,10 +153,10 @@ impl Proposer {
         if self.flow.lock().is_overloaded(now) {
             return self.failed(ProposeError::Overloaded);
         }
-        let Ok(room) = self.bytes.clone().try_acquire_many_owned(size) else {
+        let Ok(permit) = self.bytes.clone().try_acquire_many_owned(size) else {
             return self.failed(ProposeError::Overloaded);
         };
-        let (queue, patience) = match is_delayable(&command) {
+        let (queue, timeout) = match is_delayable(&command) {
             // This command may wait to share a log entry with others. It waits for at most half of the time until its
             // deadline, to leave time for replication.
             true => (
@@ -168,10 +168,10 @@ impl Proposer {
         let waiting = QueuedCommand {
             command,
             since: now,
-            due: now + patience,
+            due: now + timeout,
             stage: stage.clone(),
             answer,
-            permit: room,
+            permit,
             large,
         };
         match queue.try_send(waiting) {
@@ -278,7 +278,7 @@ struct Batcher<S: StateStore> {
 impl<S: StateStore> Batcher<S> {
     async fn run(mut self) {
         let mut in_flight = FuturesUnordered::new();
-        let mut gathering = Batching::default();
+        let mut batching = Batching::default();
         loop {
             let due = self.due;
             let is_due = self.delayed.len() >= BATCH_COMMANDS_MAX || due.is_some_and(|due| due <= Instant::now());
@@ -299,10 +299,10 @@ impl<S: StateStore> Batcher<S> {
                     self.delayed.push_back(patient);
                 }
                 () = tokio::task::yield_now(), if may_pack => {
-                    if gathering.goes_on(self.waiting.len(), BATCH_COMMANDS_MAX) {
+                    if batching.goes_on(self.waiting.len(), BATCH_COMMANDS_MAX) {
                         continue;
                     }
-                    gathering = Batching::default();
+                    batching = Batching::default();
                     if let Some(pack) = self.next_pack() {
                         self.metrics.packed.observe(pack.answers.len() as f64);
                         in_flight.push(propose(self.raft.clone(), pack));

@@ -75,10 +75,10 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
     let mut readers = Vec::new();
     while let Some(first) = waiting.recv().await {
         readers.push(first);
-        let mut gathering = Batching::default();
+        let mut batching = Batching::default();
         loop {
             tokio::task::yield_now().await;
-            if !gathering.goes_on(waiting.len(), QUEUE_READS_MAX) {
+            if !batching.goes_on(waiting.len(), QUEUE_READS_MAX) {
                 break;
             }
         }

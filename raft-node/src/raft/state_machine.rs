@@ -176,11 +176,11 @@ impl<S: StateStore> Machine<S> {
 
     fn publish_removed(&self) {
         self.removed.send_if_modified(|shown| {
-            let news = **shown != self.membership.removed;
-            if news {
+            let changed = **shown != self.membership.removed;
+            if changed {
                 *shown = Arc::new(self.membership.removed.clone());
             }
-            news
+            changed
         });
     }
 

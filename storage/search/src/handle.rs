@@ -150,7 +150,7 @@ impl Search {
             drop(timeout_at(stage_end().into(), caught_up).await);
         }
         let until = stage_end();
-        let turn = (lane.acquire(until).await?, all.acquire(until).await?);
+        let permits = (lane.acquire(until).await?, all.acquire(until).await?);
         let shown = shown.borrow().clone();
         let is_current = shown.has_reached(position);
         let Some(index) = shown.index.filter(|_| shown.at.0 == position.epoch) else {
@@ -159,7 +159,7 @@ impl Search {
 
         let (until, (answer, answered)) = (stage_end(), oneshot::channel());
         let work = move || {
-            let _turn = turn;
+            let _permits = permits;
             match catch_panic(|| Ok(rank(&index.searcher()?, &request, until)?)) {
                 Ok(suggested) => drop(answer.send(suggested)),
                 Err(failure) => {
@@ -215,8 +215,8 @@ impl Queue {
     }
 
     async fn acquire(&self, until: Instant) -> Result<OwnedSemaphorePermit, Busy> {
-        let turn = timeout_at(until.into(), self.running.clone().acquire_owned()).await;
-        turn.ok().and_then(Result::ok).ok_or(Busy)
+        let permit = timeout_at(until.into(), self.running.clone().acquire_owned()).await;
+        permit.ok().and_then(Result::ok).ok_or(Busy)
     }
 }
 

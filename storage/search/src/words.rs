@@ -199,7 +199,7 @@ mod tests {
         let long = "Z".repeat(WORD_BYTES_MAX + 1);
         let pieces = ["", "a", "B7", " ", ", ", "é", "\u{301}", "北", "—", &long];
         for number in 0..pieces.len().pow(4) {
-            let piece = |place: u32| pieces[number / pieces.len().pow(place) % pieces.len()];
+            let piece = |index: u32| pieces[number / pieces.len().pow(index) % pieces.len()];
             let text: String = (0..4).map(piece).collect();
             let (mut splitter, mut expected) = (WordTokenizer::default(), Vec::new());
             let mut stream = splitter.token_stream(&text);

@@ -362,12 +362,12 @@ mod tests {
     /// Returns whether a crash loses an acknowledged entry, and whether it loses an acknowledged vote.
     fn forgets() -> (bool, bool) {
         let log = MemoryLog::new_manual();
-        let told = |change: &dyn Fn(Done)| {
-            let (tell, told) = channel();
+        let succeeds = |change: &dyn Fn(Done)| {
+            let (sender, receiver) = channel();
             change(Box::new(move |result| {
-                tell.send(result.is_ok()).expect("the receiver is alive")
+                sender.send(result.is_ok()).expect("the receiver is alive")
             }));
-            told.try_recv().is_ok_and(|ok| ok)
+            receiver.try_recv().is_ok_and(|ok| ok)
         };
         let record = Record {
             id: ID,
@@ -378,8 +378,8 @@ mod tests {
             leader: 1,
             committed: false,
         };
-        let append = told(&|done| log.append(vec![record.clone()], done));
-        let vote = told(&|done| log.save_vote(vote, done));
+        let append = succeeds(&|done| log.append(vec![record.clone()], done));
+        let vote = succeeds(&|done| log.save_vote(vote, done));
         assert_eq!(*log.flushed().borrow(), append.then_some(ID));
         let after = log.crash().state();
         (append && after.last.is_none(), vote && after.vote.is_none())

@@ -186,7 +186,7 @@ mod tests {
                 DiskLog::open(dir, options, Arc::new(|reason| panic!("{reason}"))).unwrap()
             };
             let log = open(&dir);
-            let (tell, told) = channel();
+            let (tell, receiver) = channel();
             let done = || -> crate::log::Done {
                 let tell = tell.clone();
                 Box::new(move |result: io::Result<()>| tell.send(result.is_ok()).unwrap())
@@ -200,7 +200,7 @@ mod tests {
             log.append((0..5).map(|index| entry(1, index)).collect(), done());
             log.truncate_after(Some(2), done());
             log.append(vec![entry(2, 3)], done());
-            assert!((0..4).all(|_| told.recv().unwrap()));
+            assert!((0..4).all(|_| receiver.recv().unwrap()));
             drop(log);
 
             let mut shown = Vec::new();

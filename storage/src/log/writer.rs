@@ -153,8 +153,8 @@ mod tests {
         }
 
         fn done(&self, name: u64) -> Done {
-            let told = self.results.clone();
-            Box::new(move |result| told.lock().unwrap().push((name, result.is_ok())))
+            let results = self.results.clone();
+            Box::new(move |result| results.lock().unwrap().push((name, result.is_ok())))
         }
 
         fn append(&self, index: u64) {

@@ -144,12 +144,12 @@ fn assert_flat(size: usize, mut step: impl FnMut(usize)) {
 fn a_queue_costs_the_same_however_many_rows_were_deleted() {
     for (reverse, length) in [(false, 0), (false, 20), (true, 0), (true, 20)] {
         let store = Store::new();
-        let place = |number: usize| if reverse { 99_999 - number } else { number };
-        store.write((0..length).map(|number| put(&key(place(number)), "")));
+        let position = |number: usize| if reverse { 99_999 - number } else { number };
+        store.write((0..length).map(|number| put(&key(position(number)), "")));
         assert_flat(200, |number| {
-            store.write([put(&key(place(number + length)), "")]);
-            assert_eq!(store.first(reverse), Some(key(place(number)).into_bytes()));
-            store.write([delete(place(number))]);
+            store.write([put(&key(position(number + length)), "")]);
+            assert_eq!(store.first(reverse), Some(key(position(number)).into_bytes()));
+            store.write([delete(position(number))]);
             assert_eq!(store.first(reverse).is_some(), length > 0);
         });
     }

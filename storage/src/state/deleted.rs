@@ -22,8 +22,8 @@ pub(super) struct DeletedRanges {
 
 impl DeletedRanges {
     pub(super) fn extend(&mut self, ranges: impl IntoIterator<Item = KeyRange>) {
-        let room = RANGES_MAX - self.ranges.len();
-        self.ranges.extend(ranges.into_iter().take(room));
+        let capacity = RANGES_MAX - self.ranges.len();
+        self.ranges.extend(ranges.into_iter().take(capacity));
     }
 
     /// Removes and returns all ranges in key order. Ranges that touch or overlap are merged.

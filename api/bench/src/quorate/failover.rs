@@ -377,22 +377,22 @@ impl Comparison {
 /// Sends at the given rate until stopped, then waits for the requests in flight.
 async fn send_all(board: Arc<SharedState>, per_second: f64, stopped: watch::Receiver<bool>) {
     let begun = Instant::now();
-    let mut under_way = JoinSet::new();
+    let mut in_flight = JoinSet::new();
     for number in 0_u64.. {
         sleep_until(begun + Duration::from_secs_f64(number as f64 / per_second)).await;
         if *stopped.borrow() {
             break;
         }
-        while under_way.try_join_next().is_some() {}
-        if under_way.len() >= IN_FLIGHT_MAX {
+        while in_flight.try_join_next().is_some() {}
+        if in_flight.len() >= IN_FLIGHT_MAX {
             board.stats().not_started += 1;
             continue;
         }
         let board = board.clone();
         let client = number as usize;
-        under_way.spawn(async move { board.send(Call { client, number }).await });
+        in_flight.spawn(async move { board.send(Call { client, number }).await });
     }
-    under_way.join_all().await;
+    in_flight.join_all().await;
 }
 
 /// Returns the median of sorted numbers, or 0 if there are none.

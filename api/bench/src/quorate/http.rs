@@ -208,7 +208,7 @@ impl Http {
         if !body.is_empty() {
             *request.body_mut() = Some(body.into());
         }
-        let _place = self.permits.acquire().await.expect("the semaphore is never closed");
+        let _permit = self.permits.acquire().await.expect("the semaphore is never closed");
         let answer = self
             .exchange(client, request)
             .await

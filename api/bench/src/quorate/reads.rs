@@ -80,8 +80,8 @@ impl Readers {
 
     /// Reads one of the messages that were sent before the run.
     pub(crate) async fn read(&self, call: Call) -> Result<(), Fault> {
-        let (room, place) = self.pick_room(call.number);
-        let seq = place % self.stage.messages() + 1;
+        let (room, start) = self.pick_room(call.number);
+        let seq = start % self.stage.messages() + 1;
         let body = self.get(call, room, &format!("/{seq}?level={}", self.level)).await?;
         match call.number.is_multiple_of(CHECK_ONE_IN) {
             true => self.check(room, seq, &parse::<Read>(&body)?),
@@ -90,10 +90,10 @@ impl Readers {
     }
 
     /// Reads a page of `limit` messages, either the newest page or a random one.
-    pub(crate) async fn page(&self, call: Call, place: PageStart, limit: u32) -> Result<(), Fault> {
+    pub(crate) async fn page(&self, call: Call, start: PageStart, limit: u32) -> Result<(), Fault> {
         let (room, chance) = self.pick_room(call.number);
         let level = self.level;
-        match place {
+        match start {
             PageStart::Newest => {
                 let body = self.get(call, room, &format!("?limit={limit}&level={level}")).await?;
                 // The newest page may hold messages sent during the run, so only its format is checked.
@@ -196,7 +196,7 @@ pub enum PageStart {
 #[derive(Debug)]
 pub struct Pages {
     readers: Readers,
-    place: PageStart,
+    start: PageStart,
     limit: u32,
 }
 
@@ -204,11 +204,11 @@ impl Pages {
     /// # Panics
     ///
     /// Panics if the fixture `stage` was created without messages.
-    pub fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level, place: PageStart, limit: u32) -> Self {
+    pub fn new(http: Arc<Http>, stage: Arc<Fixture>, level: Level, start: PageStart, limit: u32) -> Self {
         assert!(stage.messages() > 0, "the rooms must contain messages");
         Self {
             readers: Readers::new(http, stage, level),
-            place,
+            start,
             limit,
         }
     }
@@ -222,7 +222,7 @@ impl Target for Pages {
     }
 
     async fn perform(&self, call: Call) -> Result<Done<Infallible>, Fault> {
-        let done = self.readers.page(call, self.place, self.limit).await;
+        let done = self.readers.page(call, self.start, self.limit).await;
         done.map(|()| Done::one(None))
     }
 

@@ -59,8 +59,8 @@ enum PreparedTransport {
 }
 
 impl PreparedTransport {
-    fn new(door: Transport, stage: &Fixture, batch: bool) -> Self {
-        match door {
+    fn new(transport: Transport, stage: &Fixture, batch: bool) -> Self {
+        match transport {
             Transport::Http(http) => {
                 let last = if batch { "/batch" } else { "" };
                 let path = |room| format!("/v1/rooms/{}/messages{last}", encode(&stage.room(room)));
@@ -119,10 +119,10 @@ struct SentBatch {
 }
 
 impl Senders {
-    pub(crate) fn new(door: Transport, stage: Arc<Fixture>, keyed: bool, batch: bool) -> Self {
+    pub(crate) fn new(transport: Transport, stage: Arc<Fixture>, keyed: bool, batch: bool) -> Self {
         Self {
             texts: stage.texts(),
-            transport: PreparedTransport::new(door, &stage, batch),
+            transport: PreparedTransport::new(transport, &stage, batch),
             keys: keyed.then(rand::random),
             stage,
         }
@@ -214,8 +214,8 @@ impl Senders {
 pub struct Sends(Senders);
 
 impl Sends {
-    pub fn new(door: Transport, stage: Arc<Fixture>, keyed: bool) -> Self {
-        Self(Senders::new(door, stage, keyed, false))
+    pub fn new(transport: Transport, stage: Arc<Fixture>, keyed: bool) -> Self {
+        Self(Senders::new(transport, stage, keyed, false))
     }
 }
 
@@ -246,9 +246,9 @@ pub struct Batches {
 }
 
 impl Batches {
-    pub fn new(door: Transport, stage: Arc<Fixture>, keyed: bool, size: u64) -> Self {
+    pub fn new(transport: Transport, stage: Arc<Fixture>, keyed: bool, size: u64) -> Self {
         Self {
-            senders: Senders::new(door, stage, keyed, true),
+            senders: Senders::new(transport, stage, keyed, true),
             size,
         }
     }

@@ -127,14 +127,14 @@ impl Driver {
     }
 
     /// Exchanges frames until the connection is lost or the `Sockets` handle is dropped.
-    async fn exchange_frames(&mut self, mut line: Connection, first: QueuedRequest) {
+    async fn exchange_frames(&mut self, mut connection: Connection, first: QueuedRequest) {
         let mut waiting = HashMap::new();
-        put(&mut line, &mut waiting, first);
+        put(&mut connection, &mut waiting, first);
         loop {
             // Read all incoming frames first, so that outgoing frames are flushed together.
             tokio::select! {
                 biased;
-                heard = line.recv() => match heard {
+                heard = connection.recv() => match heard {
                     Some(frame) => route_response(&frame, &mut waiting),
                     None => {
                         for (_, answer) in waiting {
@@ -145,12 +145,12 @@ impl Driver {
                 },
                 order = self.requests.recv() => match order {
                     Some(order) => {
-                        put(&mut line, &mut waiting, order);
+                        put(&mut connection, &mut waiting, order);
                         while let Ok(order) = self.requests.try_recv() {
-                            put(&mut line, &mut waiting, order);
+                            put(&mut connection, &mut waiting, order);
                         }
                     }
-                    None => return line.close().await,
+                    None => return connection.close().await,
                 },
             }
         }
@@ -159,11 +159,11 @@ impl Driver {
 
 type Waiting = HashMap<u64, oneshot::Sender<Result<Bytes, Fault>>>;
 
-fn put(line: &mut Connection, waiting: &mut Waiting, order: QueuedRequest) {
+fn put(connection: &mut Connection, waiting: &mut Waiting, order: QueuedRequest) {
     if waiting.len() >= WAITING_MAX {
         waiting.retain(|_, answer| !answer.is_closed());
     }
-    line.put(order.frame);
+    connection.put(order.frame);
     waiting.insert(order.id, order.answer);
 }
 

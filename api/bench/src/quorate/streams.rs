@@ -103,7 +103,7 @@ impl Streams {
 /// Counts acknowledged messages that were not delivered as wrong results in the report.
 pub(crate) fn report_missing(report: &mut Report, deliveries: &Deliveries) {
     if deliveries.missing > 0 {
-        let told = format!("{} deliveries of acknowledged messages are missing", deliveries.missing);
-        report.read_back.add_lies(deliveries.missing, vec![told]);
+        let description = format!("{} deliveries of acknowledged messages are missing", deliveries.missing);
+        report.read_back.add_lies(deliveries.missing, vec![description]);
     }
 }

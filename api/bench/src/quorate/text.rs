@@ -63,8 +63,8 @@ impl Texts {
 
     /// Returns the part after the digits, cut from an offset that depends on the number.
     fn rest(&self, number: u64) -> &str {
-        let place = scatter(number) as usize % PROSE_BYTES;
-        &self.prose[place..place + self.rest_bytes]
+        let offset = scatter(number) as usize % PROSE_BYTES;
+        &self.prose[offset..offset + self.rest_bytes]
     }
 
     /// Returns the number at the start of `text`, or `None` if it does not have all the digits.
@@ -112,8 +112,8 @@ impl Texts {
     fn put_text(&self, body: &mut BytesMut, number: u64) {
         const HEX: &[u8; 16] = b"0123456789abcdef";
         body.put_slice(b"\"text\":\"");
-        for place in (0..self.digits).rev() {
-            body.put_u8(HEX[(number >> (4 * place) & 15) as usize]);
+        for position in (0..self.digits).rev() {
+            body.put_u8(HEX[(number >> (4 * position) & 15) as usize]);
         }
         // Neither the digits nor the words need JSON escaping.
         body.put_slice(self.rest(number).as_bytes());

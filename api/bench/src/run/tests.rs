@@ -94,10 +94,10 @@ async fn what_could_not_start_before_the_end_is_counted() {
 #[tokio::test(start_paused = true)]
 async fn the_closed_loop_has_one_operation_a_client() {
     let (now, most) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
-    let under_way = now.clone();
+    let in_flight = now.clone();
     let seen = most.clone();
     let fake = Fake::new(move |_| {
-        let (now, most) = (under_way.clone(), seen.clone());
+        let (now, most) = (in_flight.clone(), seen.clone());
         async move {
             most.fetch_max(now.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
             sleep(ms(100)).await;

@@ -96,13 +96,16 @@ impl Failover {
         let report = {
             let _progress = Progress::new(live.clone(), "messages", None);
             let rounds = self.rounds;
-            let told = |round: &Round, number: usize| {
+            let print_round = |round: &Round, number: usize| {
                 print_line(&format!(
                     "round {number} of {rounds}: node {} led, then node {}; gap {:.1} ms",
                     round.leader_before, round.leader_after, round.gap_ms
                 ));
             };
-            failover.run(&disturber, live, told).await.map_err(client_failure)?
+            failover
+                .run(&disturber, live, print_round)
+                .await
+                .map_err(client_failure)?
         };
         let printed = RunOutput {
             workload: "failover",

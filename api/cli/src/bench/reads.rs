@@ -84,13 +84,13 @@ impl Workload for History {
     }
 
     async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
-        let place = match self.page {
+        let start = match self.page {
             Page::Any => PageStart::Any,
             Page::Newest => PageStart::Newest,
         };
         let (http, stage) = (scene.http.clone(), scene.stage.clone());
         scene
-            .run(Pages::new(http, stage, self.held.level.into(), place, self.limit))
+            .run(Pages::new(http, stage, self.held.level.into(), start, self.limit))
             .await
     }
 }

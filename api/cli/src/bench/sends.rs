@@ -84,8 +84,8 @@ impl Workload for Send {
     }
 
     async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
-        let door = self.sending.transport(&self.common, &scene);
-        let sends = Sends::new(door, scene.stage.clone(), self.sending.keyed);
+        let transport = self.sending.transport(&self.common, &scene);
+        let sends = Sends::new(transport, scene.stage.clone(), self.sending.keyed);
         scene.run(sends).await
     }
 }
@@ -123,8 +123,8 @@ impl Workload for Batch {
     }
 
     async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
-        let door = self.sending.transport(&self.common, &scene);
-        let batches = Batches::new(door, scene.stage.clone(), self.sending.keyed, self.size);
+        let transport = self.sending.transport(&self.common, &scene);
+        let batches = Batches::new(transport, scene.stage.clone(), self.sending.keyed, self.size);
         scene.run(batches).await
     }
 }

@@ -140,14 +140,14 @@ impl Elect {
         // From here on, `Renewer` sends the heartbeats. It uses a clock that keeps running while the machine is
         // suspended.
         drop(candidacy);
-        let (news, told) = mpsc::channel(RESULTS_CAPACITY);
+        let (results_sender, results) = mpsc::channel(RESULTS_CAPACITY);
         let watching = tokio::spawn(watch_for_loss(
             client.clone(),
             self.election.clone(),
             lead.token,
-            news.clone(),
+            results_sender.clone(),
         ));
-        let renewing = tokio::spawn(Renewer::new(client, lead.claim, bounds)?.run(lead.renewed_at, news));
+        let renewing = tokio::spawn(Renewer::new(client, lead.claim, bounds)?.run(lead.renewed_at, results_sender));
         let tenure = GuardedCommand {
             kind: "the leadership of",
             name: &self.election,
@@ -155,7 +155,7 @@ impl Elect {
             command: &self.command,
         };
         let Outcome { code, survivors: left } = tenure
-            .supervise(bounds, lead.valid_until, told, &mut signals, children)
+            .supervise(bounds, lead.valid_until, results, &mut signals, children)
             .await;
         watching.abort();
         // The renewal task ends because its receiver was dropped. Wait for it, because a heartbeat after the withdrawal
@@ -214,7 +214,7 @@ impl Elect {
 
 /// Watches the election, and sends `RenewalResult::Lost` as soon as this candidate stops leading. The renewals would notice that
 /// up to a third of the ttl later.
-async fn watch_for_loss(client: Client, election: String, token: u64, news: mpsc::Sender<RenewalResult>) {
+async fn watch_for_loss(client: Client, election: String, token: u64, results_sender: mpsc::Sender<RenewalResult>) {
     let Ok(mut watch) = client.watch_election(&election) else {
         return;
     };
@@ -227,7 +227,7 @@ async fn watch_for_loss(client: Client, election: String, token: u64, news: mpsc
             Err(_) => tokio::time::sleep(WATCH_RETRY_DELAY).await,
         }
     }
-    let _ = news
+    let _ = results_sender
         .send(RenewalResult::Lost(format!(
             "this candidate is no longer the leader of \"{election}\""
         )))

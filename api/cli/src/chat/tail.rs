@@ -139,14 +139,14 @@ mod tests {
             edited_line(&edited),
             "     7  2026-01-02 03:04:05  ** edited: a⏎\\u{1b}b"
         );
-        let told = serde_json::to_value(TaggedEvent {
+        let json = serde_json::to_value(TaggedEvent {
             event: "edit",
             data: &edited,
         })
         .expect("strings and numbers");
         let expected = serde_json::json!({"event": "edit", "room": "r", "seq": 7, "rev": 9, "text": "a\n\u{1b}b",
                                           "edited_at": "2026-01-02T03:04:05.678Z"});
-        assert_eq!(told, expected);
+        assert_eq!(json, expected);
         edited.text = None;
         assert_eq!(
             edited_line(&edited),

@@ -199,8 +199,8 @@ fn normalize_time(sent_at: &str) -> Result<String, String> {
 /// only the column is meaningful.
 fn without_line_number(error: &serde_json::Error) -> String {
     let words = error.to_string();
-    let place = format!(" at line {} column {}", error.line(), error.column());
-    match words.strip_suffix(&place) {
+    let location = format!(" at line {} column {}", error.line(), error.column());
+    match words.strip_suffix(&location) {
         Some(words) => format!("{words} (column {})", error.column()),
         None => words,
     }

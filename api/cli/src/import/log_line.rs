@@ -121,11 +121,11 @@ fn parse_message(rest: &str) -> Option<LineKind<'_>> {
     if let Some(action) = rest.strip_prefix(" * ") {
         return action_of(action);
     }
-    let told = rest.strip_prefix('*')?.strip_prefix(BLANKS)?;
-    if is_event(told) {
+    let action_text = rest.strip_prefix('*')?.strip_prefix(BLANKS)?;
+    if is_event(action_text) {
         return Some(LineKind::Event);
     }
-    action_of(told)
+    action_of(action_text)
 }
 
 fn action_of(rest: &str) -> Option<LineKind<'_>> {

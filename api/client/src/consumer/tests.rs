@@ -33,10 +33,10 @@ async fn node(next: impl Fn(usize) -> Reply + Send + Sync + 'static) -> FakeNode
     node_with(next, |_| Reply::Whole(204, Vec::new(), String::new())).await
 }
 
-/// Like `node`, but `told(n)` answers the nth `ack` or `nack`.
+/// Like `node`, but `respond(n)` answers the nth `ack` or `nack`.
 async fn node_with(
     next: impl Fn(usize) -> Reply + Send + Sync + 'static,
-    told: impl Fn(usize) -> Reply + Send + Sync + 'static,
+    respond: impl Fn(usize) -> Reply + Send + Sync + 'static,
 ) -> FakeNode {
     let (polls, receipts) = (AtomicUsize::new(0), AtomicUsize::new(0));
     FakeNode::start(move |request, _| match request.path.as_str() {
@@ -46,7 +46,7 @@ async fn node_with(
                     "pending": 0, "dead": 0, "dropped": 0, "delivered": 0, "redelivered": 0, "acked": 0}),
         ),
         "/v1/consumers/g/next" => next(polls.fetch_add(1, Ordering::SeqCst)),
-        path if path.ends_with("ack") => told(receipts.fetch_add(1, Ordering::SeqCst)),
+        path if path.ends_with("ack") => respond(receipts.fetch_add(1, Ordering::SeqCst)),
         _ => Reply::Whole(204, Vec::new(), String::new()),
     })
     .await

@@ -74,7 +74,7 @@ impl Candidacy {
             settings: terms,
             pace,
         };
-        let standing = CandidateState {
+        let state = CandidateState {
             term: heartbeats.term(&entered, asked),
             refused: None,
         };
@@ -86,8 +86,8 @@ impl Candidacy {
             client: client.without_call_options(),
             election: election.to_owned(),
             id: id.to_owned(),
-            task: HeartbeatTask::start(standing, |standing, stop| {
-                heartbeats.run(due, entered.rev, watch, standing, stop)
+            task: HeartbeatTask::start(state, |state, stop| {
+                heartbeats.run(due, entered.rev, watch, state, stop)
             }),
         })
     }
@@ -105,11 +105,11 @@ impl Candidacy {
         let mut state = self.task.state.clone();
         loop {
             {
-                let standing = state.borrow_and_update();
-                if let Some(error) = &standing.refused {
+                let candidate_state = state.borrow_and_update();
+                if let Some(error) = &candidate_state.refused {
                     return Err(error.clone());
                 }
-                if let Some(term) = standing.current_term() {
+                if let Some(term) = candidate_state.current_term() {
                     return Ok(term.token);
                 }
             }
@@ -157,18 +157,18 @@ impl Heartbeats {
         mut due: Instant,
         mut seen_rev: u64,
         mut watch: Watch<Election>,
-        standing: watch::Sender<CandidateState>,
+        state: watch::Sender<CandidateState>,
         stop: CancellationToken,
     ) {
         loop {
-            let token = standing.borrow().term.map(|term| term.token);
+            let token = state.borrow().term.map(|term| term.token);
             tokio::select! {
                 biased;
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(due.into()) => {}
                 // A stream event may be stale, so it can only end this candidate's leadership. Only the response to a
                 // heartbeat can start it.
-                () = self.leadership_changed(&mut watch, token, seen_rev) => standing.send_modify(|standing| standing.term = None),
+                () = self.leadership_changed(&mut watch, token, seen_rev) => state.send_modify(|state| state.term = None),
             }
             let asked = Instant::now();
             let answer = self
@@ -179,10 +179,10 @@ impl Heartbeats {
             match answer {
                 Ok(election) => {
                     seen_rev = election.rev;
-                    standing.send_modify(|standing| standing.term = self.term(&election, asked));
+                    state.send_modify(|state| state.term = self.term(&election, asked));
                 }
                 Err(error) if is_final(&error) => {
-                    standing.send_replace(CandidateState {
+                    state.send_replace(CandidateState {
                         term: None,
                         refused: Some(error),
                     });

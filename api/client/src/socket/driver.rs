@@ -169,7 +169,7 @@ impl Driver {
     /// Exchanges frames until the connection is lost, and returns the reason. Returns `None` once all handles are
     /// dropped and all sends have finished.
     async fn exchange_frames(&mut self, connection: &mut Connection, node: usize) -> Option<String> {
-        let patience = self.client.options.attempt + GRACE;
+        let timeout = self.client.options.attempt + GRACE;
         let idle = self.client.options.stream_idle;
         let mut heard = Instant::now();
         self.write_due(connection, heard);
@@ -179,7 +179,7 @@ impl Driver {
             }
             // The biased select reads all available responses before writing, so that outgoing frames are flushed
             // together.
-            let due = self.pending.values().map(|pending| pending.due(patience));
+            let due = self.pending.values().map(|pending| pending.due(timeout));
             let due = due.chain([heard + idle]).min().expect("there is at least one time");
             tokio::select! {
                 biased;
@@ -206,7 +206,7 @@ impl Driver {
                 () = tokio::time::sleep_until(due.into()) => {
                     let now = Instant::now();
                     self.expire(now);
-                    if self.pending.values().any(|pending| pending.is_overdue(now, patience)) {
+                    if self.pending.values().any(|pending| pending.is_overdue(now, timeout)) {
                         return Some("a send was not answered in time".to_owned());
                     }
                     if now >= heard + idle {

@@ -76,13 +76,13 @@ impl Pending {
 
     /// Returns when this send next needs attention: its deadline, its next attempt, or the time-out of its current
     /// attempt.
-    pub(super) fn due(&self, patience: Duration) -> Instant {
-        let next = self.not_before.or(self.sent_at.map(|at| at + patience));
+    pub(super) fn due(&self, timeout: Duration) -> Instant {
+        let next = self.not_before.or(self.sent_at.map(|at| at + timeout));
         next.map_or(self.send.deadline, |next| next.min(self.send.deadline))
     }
 
-    pub(super) fn is_overdue(&self, now: Instant, patience: Duration) -> bool {
-        self.sent_at.is_some_and(|at| now >= at + patience)
+    pub(super) fn is_overdue(&self, now: Instant, timeout: Duration) -> bool {
+        self.sent_at.is_some_and(|at| now >= at + timeout)
     }
 
     pub(super) fn has_expired(&self, now: Instant) -> bool {

@@ -266,13 +266,13 @@ async fn a_send_ends_with_its_deadline_and_says_what_is_known() {
 async fn sends_in_flight_are_bounded() {
     const LAST: usize = super::IN_FLIGHT_MAX - 1;
     let full = Arc::new(Notify::new());
-    let told = Arc::clone(&full);
+    let is_full = Arc::clone(&full);
     // Answer only the last send within the limit on sends in flight. That frees one permit for the send that is
     // waiting.
     let node = FakeNode::start(1, move |number, frame| match number {
         LAST => sent(frame, 1),
         super::IN_FLIGHT_MAX => {
-            told.notify_one();
+            is_full.notify_one();
             Act::Silence
         }
         _ => Act::Silence,

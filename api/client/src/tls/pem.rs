@@ -46,7 +46,7 @@ pub fn private_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
 
 /// Explains a parse failure. The parser's own messages quote the file, so only the error's kind is used.
 fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
-    let goes_on = |line: &str| {
+    let is_continuation = |line: &str| {
         let rest = line
             .split_once("-----BEGIN ")
             .and_then(|(_, rest)| rest.split_once("-----"));
@@ -57,7 +57,7 @@ fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
             "the file is in a binary form (DER or PKCS#12): convert it to PEM (openssl x509 or pkey with \
              -inform der, or openssl pkcs12 -nodes)"
         }
-        _ if text.lines().any(goes_on) => {
+        _ if text.lines().any(is_continuation) => {
             "the file has lost its line ends, as happens in JSON or in a variable without quotes: copy the \
              original file again"
         }

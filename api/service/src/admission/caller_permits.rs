@@ -85,16 +85,16 @@ mod tests {
 
     #[test]
     fn one_caller_gets_half_of_the_permits_and_is_removed_afterwards() {
-        let turns = CallerPermits::new(2);
+        let permits = CallerPermits::new(2);
         let of = |user| Some(RateKey::User(UserId(user)));
-        let take = |user| async { turns.head(&of(user)).await.acquire().await }.now_or_never();
+        let take = |user| async { permits.head(&of(user)).await.acquire().await }.now_or_never();
         let first = take(1);
         assert!(first.is_some() && take(1).is_none());
         let second = take(2);
         assert!(second.is_some() && take(3).is_none());
-        assert_eq!([1, 3].map(|user| turns.queued(&of(user))), [1, 0]);
+        assert_eq!([1, 3].map(|user| permits.queued(&of(user))), [1, 0]);
         drop(first);
         assert!((3..1000).all(|user| take(user).is_some()));
-        assert!(turns.callers.lock().unwrap().len() < 20);
+        assert!(permits.callers.lock().unwrap().len() < 20);
     }
 }

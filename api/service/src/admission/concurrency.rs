@@ -141,7 +141,7 @@ impl Drop for Permit {
 impl ConcurrencyLimiter {
     pub(crate) fn new(limits: &Limits, metrics: &Metrics) -> Self {
         let classes = Class::ALL.map(|class| {
-            let places = match class {
+            let pool = match class {
                 Class::Read => limits.reads_max,
                 Class::Write => limits.writes_max,
                 Class::Admin => limits.admin_max,
@@ -153,7 +153,7 @@ impl ConcurrencyLimiter {
                 Class::Download => limits.downloads_max,
             };
             Pool {
-                free: Arc::new(Semaphore::new(places)),
+                free: Arc::new(Semaphore::new(pool)),
                 taken: match class {
                     // Streams have their own gauge, which existing dashboards use.
                     Class::Stream => metrics.streams.clone(),
@@ -163,7 +163,7 @@ impl ConcurrencyLimiter {
                 shared: match class {
                     // File transfers have no per-caller limit here, because `files::transfer_slots` applies one.
                     Class::Upload | Class::Download => 0,
-                    _ => places / 2,
+                    _ => pool / 2,
                 },
                 counts: Counts::default(),
             }
@@ -248,12 +248,12 @@ mod tests {
         };
         for full in Class::ALL {
             let metrics = Metrics::new(Registry::new());
-            let places = ConcurrencyLimiter::new(&limits, &metrics);
-            let held = places.try_acquire(full, None).ok().unwrap();
-            assert_eq!(places.check_capacity(full).unwrap_err().kind, Kind::Overloaded);
+            let limiter = ConcurrencyLimiter::new(&limits, &metrics);
+            let held = limiter.try_acquire(full, None).ok().unwrap();
+            assert_eq!(limiter.check_capacity(full).unwrap_err().kind, Kind::Overloaded);
             for class in Class::ALL {
                 assert_eq!(
-                    places.try_acquire(class, None).is_ok(),
+                    limiter.try_acquire(class, None).is_ok(),
                     class != full,
                     "{class:?} beside {full:?}"
                 );
@@ -261,7 +261,7 @@ mod tests {
                 assert_eq!(refused, if class == full { 2 } else { 0 });
             }
             drop(held);
-            assert!(places.try_acquire(full, None).is_ok());
+            assert!(limiter.try_acquire(full, None).is_ok());
         }
     }
 
@@ -271,15 +271,15 @@ mod tests {
             reads_max: 16,
             ..Limits::default()
         };
-        let places = ConcurrencyLimiter::new(&limits, &Metrics::new(Registry::new()));
+        let limiter = ConcurrencyLimiter::new(&limits, &Metrics::new(Registry::new()));
         let all = |caller: Option<RateKey>| -> Vec<Permit> {
-            std::iter::from_fn(|| places.try_acquire(Class::Read, caller.as_ref()).ok()).collect()
+            std::iter::from_fn(|| limiter.try_acquire(Class::Read, caller.as_ref()).ok()).collect()
         };
         let user = |id| Some(RateKey::User(quorate_state_machine::UserId(id)));
         let held = [user(1), user(2), Some(RateKey::Anonymous), user(1), None].map(all);
         assert_eq!(held.each_ref().map(Vec::len), [10, 2, 2, 0, 2]);
         drop(held);
-        assert!(places.pool(Class::Read).counts.lock().unwrap().is_empty());
+        assert!(limiter.pool(Class::Read).counts.lock().unwrap().is_empty());
         assert_eq!(all(None).len(), 16);
     }
 }

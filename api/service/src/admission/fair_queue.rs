@@ -44,9 +44,9 @@ impl<K: Eq> FairQueue<K> {
 
     /// Waits for a permit. Returns `None` if the queue is full. Dropping the future leaves the queue.
     pub(crate) async fn acquire(self: &Arc<Self>, of: K) -> Option<FairPermit<K>> {
-        let (waiter, turn) = oneshot::channel();
+        let (waiter, receiver) = oneshot::channel();
         self.join(of, waiter);
-        turn.await.ok()
+        receiver.await.ok()
     }
 
     /// Grants a permit or enqueues the waiter. A refusal drops the waiter, which closes its channel.
@@ -149,13 +149,13 @@ mod tests {
     fn order(first: Ticket, mut waiting: Vec<(&'static str, Ticket)>) -> String {
         let mut served = Vec::new();
         let mut first = first;
-        let mut turn = first.try_recv().ok();
-        while let Some(ended) = turn.take() {
+        let mut permit = first.try_recv().ok();
+        while let Some(ended) = permit.take() {
             drop(ended);
             for (name, ticket) in &mut waiting {
                 if let Ok(next) = ticket.try_recv() {
                     served.push(*name);
-                    assert!(turn.replace(next).is_none(), "one at a time");
+                    assert!(permit.replace(next).is_none(), "one at a time");
                 }
             }
         }

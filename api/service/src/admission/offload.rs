@@ -60,15 +60,15 @@ impl Offload {
 
     /// Moves the handler to a blocking thread. The handler holds the permit until it next waits, by which time it has
     /// encoded its JSON.
-    pub(crate) async fn switch_to_blocking(&self, turn: WorkPermit) {
-        self.replace_permit(Some(turn));
+    pub(crate) async fn switch_to_blocking(&self, permit: WorkPermit) {
+        self.replace_permit(Some(permit));
         self.is_blocking.store(true, Ordering::Relaxed);
         tokio::task::yield_now().await;
     }
 
-    fn replace_permit(&self, turn: Option<WorkPermit>) -> Option<WorkPermit> {
+    fn replace_permit(&self, permit: Option<WorkPermit>) -> Option<WorkPermit> {
         let mut held = self.permit.lock().expect("nothing panics while it holds the lock");
-        std::mem::replace(&mut held, turn)
+        std::mem::replace(&mut held, permit)
     }
 }
 
@@ -97,9 +97,9 @@ impl WorkPermits {
         if !acts_for_many && self.reads.queued(caller) >= READS_PER_CALLER_MAX {
             return Err(refusal());
         }
-        let turn = async { self.reads.head(caller).await.acquire().await };
-        let turn = tokio::time::timeout_at(deadline.into(), turn).await;
-        turn.map_err(|_| refusal())
+        let permit = async { self.reads.head(caller).await.acquire().await };
+        let permit = tokio::time::timeout_at(deadline.into(), permit).await;
+        permit.map_err(|_| refusal())
     }
 
     /// Waits until a lagging event stream may read its next batch of events, which needs a permit and space in the
@@ -108,9 +108,9 @@ impl WorkPermits {
     pub async fn acquire_for_backlog(&self, caller: &Option<RateKey>, answers: &Budget) -> WorkPermit {
         let head = self.backlogs.head(caller).await;
         answers.wait_for_caller_space(caller).await;
-        let turn = head.acquire().await;
+        let permit = head.acquire().await;
         answers.wait_for_stream_space().await;
-        turn
+        permit
     }
 
     /// Waits before a lagging event stream makes a small read. Thousands of such reads can be due at once, and other
@@ -140,9 +140,9 @@ impl WorkPermits {
         if bytes <= LARGE_BYTES {
             return Ok(None);
         }
-        let turns = if bytes > HUGE_BYTES { &self.huge } else { &self.large };
-        match tokio::time::timeout(timeout / 2, turns.acquire()).await {
-            Ok(turn) => Ok(Some(turn.expect("the semaphore is never closed"))),
+        let semaphore = if bytes > HUGE_BYTES { &self.huge } else { &self.large };
+        match tokio::time::timeout(timeout / 2, semaphore.acquire()).await {
+            Ok(permit) => Ok(Some(permit.expect("the semaphore is never closed"))),
             Err(_) => Err(Error::new(
                 Kind::Overloaded,
                 "too many large request bodies are waiting on this node",
@@ -151,15 +151,15 @@ impl WorkPermits {
     }
 }
 
-/// Runs a request handler, on a blocking thread whenever `long` says so. The permit `turn` is released when the handler
+/// Runs a request handler, on a blocking thread whenever `long` says so. The `permit` is released when the handler
 /// first waits, by which time it has parsed the request body.
 pub async fn run<F: Future>(
     mut handling: Pin<&mut F>,
     long: &Offload,
-    mut turn: Option<SemaphorePermit<'_>>,
+    mut permit: Option<SemaphorePermit<'_>>,
 ) -> F::Output {
     std::future::poll_fn(|cx| {
-        let _turn = turn.take();
+        let _permit = permit.take();
         let is_long = long.is_blocking.load(Ordering::Relaxed);
         let _of_read = is_long.then(|| long.replace_permit(None));
         block_in_place_if(is_long, || handling.as_mut().poll(cx))
@@ -195,9 +195,9 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn other_tasks_run_beside_long_work() {
         let handling = async {
-            let (tell, told) = std::sync::mpsc::channel();
+            let (tell, receiver) = std::sync::mpsc::channel();
             tokio::spawn(async move { tell.send(()) });
-            told.recv_timeout(Duration::from_secs(60))
+            receiver.recv_timeout(Duration::from_secs(60))
         };
         let handled = tokio::spawn(run_blocking(handling));
         assert_eq!(handled.await.unwrap(), Ok(()));
@@ -205,11 +205,11 @@ mod tests {
 
     #[tokio::test]
     async fn another_task_runs_between_paced_steps() {
-        let (turns, done) = (Arc::new(WorkPermits::new()), Arc::new(Mutex::new(0)));
+        let (permits, done) = (Arc::new(WorkPermits::new()), Arc::new(Mutex::new(0)));
         let step = |_| {
-            let (turns, done) = (Arc::clone(&turns), Arc::clone(&done));
+            let (permits, done) = (Arc::clone(&permits), Arc::clone(&done));
             tokio::spawn(async move {
-                turns.pace().await;
+                permits.pace().await;
                 *done.lock().unwrap() += 1;
             })
         };
@@ -225,29 +225,38 @@ mod tests {
 
     #[tokio::test]
     async fn only_an_ordinary_user_is_refused_for_many_waiting_reads() {
-        let (turns, caller) = (WorkPermits::new(), Some(RateKey::Anonymous));
+        let (permits, caller) = (WorkPermits::new(), Some(RateKey::Anonymous));
         let deadline = Instant::now() + Duration::from_secs(3600);
         let mut reads = Vec::new();
         for _ in 0..READS_PER_CALLER_MAX {
-            let mut read = Box::pin(turns.acquire_for_read(&caller, false, deadline));
-            let turn = read.as_mut().now_or_never();
-            reads.push((read, turn));
+            let mut read = Box::pin(permits.acquire_for_read(&caller, false, deadline));
+            let permit = read.as_mut().now_or_never();
+            reads.push((read, permit));
         }
         assert!(matches!(
-            turns.acquire_for_read(&caller, false, deadline).now_or_never(),
+            permits.acquire_for_read(&caller, false, deadline).now_or_never(),
             Some(Err(_))
         ));
-        assert!(turns.acquire_for_read(&caller, true, deadline).now_or_never().is_none());
+        assert!(
+            permits
+                .acquire_for_read(&caller, true, deadline)
+                .now_or_never()
+                .is_none()
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn huge_bodies_block_only_each_other() {
-        let (turns, timeout) = (WorkPermits::new(), Duration::from_secs(5));
-        let _all = turns.huge.acquire_many(turns.huge.available_permits() as u32).await;
+        let (permits, timeout) = (WorkPermits::new(), Duration::from_secs(5));
+        let _all = permits.huge.acquire_many(permits.huge.available_permits() as u32).await;
         assert_eq!(
-            turns.acquire_for_body(HUGE_BYTES + 1, timeout).await.unwrap_err().kind,
+            permits
+                .acquire_for_body(HUGE_BYTES + 1, timeout)
+                .await
+                .unwrap_err()
+                .kind,
             Kind::Overloaded
         );
-        assert!(turns.acquire_for_body(HUGE_BYTES, timeout).await.unwrap().is_some());
+        assert!(permits.acquire_for_body(HUGE_BYTES, timeout).await.unwrap().is_some());
     }
 }

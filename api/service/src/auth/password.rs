@@ -122,8 +122,8 @@ impl Hasher {
         T: Send + 'static,
         E: std::fmt::Display + Send + 'static,
     {
-        let turn = tokio::time::timeout(wait, self.queue.acquire(line)).await;
-        let Ok(Some(turn)) = turn else {
+        let permit = tokio::time::timeout(wait, self.queue.acquire(line)).await;
+        let Ok(Some(permit)) = permit else {
             return Err(
                 Error::new(Kind::Overloaded, "too many password hashes are queued on this node")
                     .with_retry_after_s(with_jitter_s(1)),
@@ -131,7 +131,7 @@ impl Hasher {
         };
         let hashed = tokio::task::spawn_blocking(move || {
             // The task holds the permit, because it keeps using the core even if the caller disconnects.
-            let _turn = turn;
+            let _permit = permit;
             hash()
         });
         match hashed.await {

@@ -116,7 +116,7 @@ impl Thumbnails {
         share: &TransferSlot,
     ) -> Result<ThumbnailResult, Error> {
         let _first_of_the_user = share.user_lock.lock().await;
-        let turn = Arc::clone(&self.permits)
+        let permit = Arc::clone(&self.permits)
             .acquire_owned()
             .await
             .expect("the semaphore is never closed");
@@ -135,7 +135,7 @@ impl Thumbnails {
         let work = tokio::task::spawn_blocking(move || {
             let made = shrink(original, format, frame);
             kept.insert(key, made.clone());
-            drop(turn);
+            drop(permit);
             made
         });
         Ok(work.await.unwrap_or(Err(DAMAGED)))

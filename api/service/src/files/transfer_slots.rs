@@ -31,10 +31,10 @@ pub(crate) struct TransferSlot {
 }
 
 impl TransferSlots {
-    pub(super) fn of(places: usize, what: &'static str) -> Self {
+    pub(super) fn of(capacity: usize, what: &'static str) -> Self {
         Self {
             counts: Counts::default(),
-            each_max: (places / USERS_MIN).max(1),
+            each_max: (capacity / USERS_MIN).max(1),
             what,
         }
     }

@@ -112,25 +112,25 @@ impl Outgoing {
     /// Waits for a connection permit, without a time limit.
     pub async fn reserve(&self, url: &str) -> Result<Reserved<'_>, SendError> {
         let url = self.check(url).map_err(|_| SendError::Forbidden)?;
-        let place = self.pool.acquire(url.origin().ascii_serialization()).await;
-        Ok(Reserved { url, permit: place })
+        let permit = self.pool.acquire(url.origin().ascii_serialization()).await;
+        Ok(Reserved { url, permit })
     }
 
     /// Sends a `POST` request once with a reserved permit, without retries.
     pub async fn post_to(
         &self,
-        Reserved { url, permit: place }: Reserved<'_>,
+        Reserved { url, permit }: Reserved<'_>,
         headers: HeaderMap,
         body: Vec<u8>,
     ) -> Result<ResponseHead, SendError> {
         let trust = self.trust().await;
-        let client = place
+        let client = permit
             .idle_client()
             .map_or_else(|| new_client(&self.resolver, trust), Ok);
         let client = client.map_err(|error| SendError::NotSent(error.to_string()))?;
         let request = client.post(url).headers(headers).body(body);
         let answer = request.send().await.map_err(send_error)?;
-        place.release_with(client);
+        permit.release_with(client);
         let retry_after = answer.headers().get(header::RETRY_AFTER);
         Ok(ResponseHead {
             status: answer.status(),
@@ -219,10 +219,10 @@ impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
         let Self { allowed, lookups } = self.clone();
         Box::pin(async move {
-            let place = lookups.acquire_owned().await?;
+            let permit = lookups.acquire_owned().await?;
             let found = tokio::task::spawn_blocking(move || {
                 // A lookup cannot be cancelled, so it keeps its permit even if the request is abandoned.
-                let _place = place;
+                let _permit = permit;
                 (name.as_str(), 0).to_socket_addrs()
             });
             let found: Vec<SocketAddr> = found.await??.filter(|to| is_allowed(to.ip(), &allowed)).collect();

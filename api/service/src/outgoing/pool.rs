@@ -62,10 +62,10 @@ impl Pool {
     fn origin_permits(&self, origin: &str) -> Arc<Semaphore> {
         let origins = &mut self.lock().origins;
         origins.get(origin).and_then(Weak::upgrade).unwrap_or_else(|| {
-            origins.retain(|_, places| places.strong_count() > 0);
-            let places = Arc::new(Semaphore::new(self.origin_permits_max));
-            origins.insert(origin.to_owned(), Arc::downgrade(&places));
-            places
+            origins.retain(|_, semaphore| semaphore.strong_count() > 0);
+            let semaphore = Arc::new(Semaphore::new(self.origin_permits_max));
+            origins.insert(origin.to_owned(), Arc::downgrade(&semaphore));
+            semaphore
         })
     }
 

@@ -75,7 +75,7 @@ impl Delivery {
         let _pending = GaugeGuard::new(&self.push.pending);
         let (end, mut pause) = (self.read_at + GIVE_UP_AFTER, INITIAL_BACKOFF);
         let outcome = loop {
-            let turn = async {
+            let acquire = async {
                 ticket.wait_for_previous().await;
                 let is_late = pause > INITIAL_BACKOFF || self.read_at.elapsed() >= LATE_AFTER;
                 match is_late && self.is_delivered_by_feed().await {
@@ -83,8 +83,8 @@ impl Delivery {
                     false => Some(ticket.acquire_permits().await),
                 }
             };
-            let turn = timeout_at(end, turn).await;
-            let attempt = match turn {
+            let acquire = timeout_at(end, acquire).await;
+            let attempt = match acquire {
                 Ok(None) => break "silent",
                 // Box the attempt, so that the futures of the many waiting deliveries stay small.
                 Ok(Some(_places)) if Instant::now() < end => Box::pin(self.attempt()).await,
@@ -150,7 +150,7 @@ impl Delivery {
     }
 
     async fn is_delivered_by_feed(&self) -> bool {
-        let _place = self.push.lanes.feed_rechecks.acquire().await;
+        let _permit = self.push.lanes.feed_rechecks.acquire().await;
         feeds::undelivered(&self.push, &[self.notice.due]).await.is_empty()
     }
 

@@ -80,11 +80,11 @@ impl Feeds {
         self.lock().entry(user).or_default().open += 1;
     }
 
-    pub fn close(&self, user: UserId, told: Revision) {
+    pub fn close(&self, user: UserId, notified: Revision) {
         let mut users = self.lock();
         let Some(followed) = users.get_mut(&user) else { return };
         followed.open -= 1;
-        followed.delivered = followed.delivered.max(told);
+        followed.delivered = followed.delivered.max(notified);
         followed.closed = Some(Instant::now());
         if followed.open == 0 && users.len() > USERS_MAX {
             users.remove(&user);
@@ -99,7 +99,7 @@ impl Feeds {
 
     pub(crate) fn reply(&self, node: u64, question: &FeedQuery) -> FeedReply {
         let users = self.lock();
-        let told = question.users.iter().filter_map(|user| {
+        let revisions = question.users.iter().filter_map(|user| {
             let followed = users.get(&UserId(*user))?;
             Some((
                 *user,
@@ -113,7 +113,7 @@ impl Feeds {
         FeedReply {
             nonce: question.nonce,
             node,
-            told: told.collect(),
+            told: revisions.collect(),
         }
     }
 
@@ -177,6 +177,10 @@ pub(super) async fn undelivered(push: &Push, due: &[Due]) -> Vec<Due> {
 }
 
 fn remove_delivered(due: &mut Vec<Due>, answer: FeedReply) {
-    let told: HashMap<u64, u64> = answer.told.into_iter().collect();
-    due.retain(|due| told.get(&due.mark.user.0).is_none_or(|told| *told < due.mark.rev.0));
+    let revisions: HashMap<u64, u64> = answer.told.into_iter().collect();
+    due.retain(|due| {
+        revisions
+            .get(&due.mark.user.0)
+            .is_none_or(|revisions| *revisions < due.mark.rev.0)
+    });
 }

@@ -159,7 +159,7 @@ impl Ticket {
     pub(super) async fn acquire_permits(&self) -> [SemaphorePermit<'_>; 3] {
         let [user, origin, all] = &self.requests;
         [user.acquire().await, origin.acquire().await, all.acquire().await]
-            .map(|place| place.expect("the semaphore is never closed"))
+            .map(|permit| permit.expect("the semaphore is never closed"))
     }
 }
 

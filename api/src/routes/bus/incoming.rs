@@ -172,13 +172,13 @@ async fn post(call: Call) -> Result<Response, Problem> {
     let IncomingTarget { room, name, caller, .. } = authenticate_hook(&call, &token).await?;
     // Take a new permit for parsing a large body. The request released its first permit while it waited for the webhook
     // to be looked up.
-    let turn = call
+    let permit = call
         .app
         .long_work
         .acquire_for_body(call.body.len(), call.timeout()?)
         .await?;
     let mut message = wire::Post::new(slack::text_of(&call.body)?);
-    drop(turn);
+    drop(permit);
     message.attributes = Some([("incoming".to_owned(), name.into())].into_iter().collect());
     let envelope = Envelope {
         space: SpaceId::MAIN,

@@ -129,7 +129,7 @@ fn extras(params: &Params) -> Result<Vec<ExtraField>, Problem> {
     for name in params.get("with").into_iter().flat_map(|names| names.split(',')) {
         // Allow each value only once, to bound the cost of a page.
         match EXTRAS.iter().position(|(known, _)| *known == name) {
-            Some(place) if !extras.contains(&place) => extras.push(place),
+            Some(index) if !extras.contains(&index) => extras.push(index),
             Some(_) => {
                 return Err(Problem::bad_request(format!(
                     "with: {name:?} is given twice in this query parameter; list each value once"
@@ -143,7 +143,7 @@ fn extras(params: &Params) -> Result<Vec<ExtraField>, Problem> {
             }
         }
     }
-    Ok(extras.into_iter().map(|place| EXTRAS[place].1).collect())
+    Ok(extras.into_iter().map(|index| EXTRAS[index].1).collect())
 }
 
 fn page_start(params: &Params) -> Result<Page, Problem> {

@@ -148,10 +148,10 @@ async fn set(call: Call, target: Option<Target>) -> Result<Response, Problem> {
 async fn settings(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, GetNotifications).await?;
-    let (wishes, rev) = read.answer;
+    let (push_settings, rev) = read.answer;
     let mut settings = wire::NotificationSettings::default();
-    settings.quiet_hours = wishes.quiet_hours.map(render_quiet_hours);
-    settings.level = match wishes.level {
+    settings.quiet_hours = push_settings.quiet_hours.map(render_quiet_hours);
+    settings.level = match push_settings.level {
         NotifyLevel::All => NotificationLevel::All,
         NotifyLevel::Mentions => NotificationLevel::Mentions,
         NotifyLevel::Nothing => NotificationLevel::Nothing,
@@ -165,7 +165,7 @@ async fn settings(call: Call) -> Result<Response, Problem> {
 
 async fn put_settings(call: Call) -> Result<Response, Problem> {
     let settings: bodies::NotificationSettings = call.json()?;
-    let wishes = PushSettings {
+    let push_settings = PushSettings {
         level: match settings.level {
             NotificationLevel::All => NotifyLevel::All,
             NotificationLevel::Mentions => NotifyLevel::Mentions,
@@ -176,7 +176,9 @@ async fn put_settings(call: Call) -> Result<Response, Problem> {
             .map(|LastWins(hours)| quiet::parse(&hours.from, &hours.to, hours.time_zone))
             .transpose()?,
     };
-    let committed = call.write(call.write_intent()?, PutNotifications { wishes }).await?;
+    let committed = call
+        .write(call.write_intent()?, PutNotifications { wishes: push_settings })
+        .await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 

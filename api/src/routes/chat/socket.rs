@@ -45,7 +45,7 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
     // After the authentication above, this node's state contains the caller's session, if there is one.
     let rate_key = credentials::rate_key(&call.app, &call.parts.headers).await;
     let limited_caller = credentials::limited_caller(&call.app, &call.parts.headers).await;
-    let place = call
+    let permit = call
         .app
         .concurrency
         .try_acquire(Class::Socket, limited_caller.as_ref())?;
@@ -65,7 +65,7 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
     let extensions = &mut call.parts.extensions;
     if let (Some(connection), Some(upgrade)) = (extensions.get::<Upgrade>().cloned(), extensions.remove::<OnUpgrade>())
     {
-        connection.continue_with(session.serve(upgrade, place, withdrawn));
+        connection.continue_with(session.serve(upgrade, permit, withdrawn));
     }
     let mut response = handshake.response();
     // Stop proxies from caching this response and reusing it for another connection.

@@ -54,7 +54,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         (None, Some(seq)) => RoomCursor::AfterSeq(seq),
         (None, None) => RoomCursor::Now,
     };
-    let place = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
+    let permit = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
     let (
         FirstPage {
             room_id,
@@ -81,7 +81,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         room_id,
         cursor,
         opened: position,
-        permit: place,
+        permit,
     }
     .start(page);
     Ok(reply::events(body)

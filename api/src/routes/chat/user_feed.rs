@@ -118,7 +118,7 @@ impl OverviewCursor {
 pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let limit = params.limit()?;
-    let place = params.get("cursor").map(OverviewCursor::decode).transpose()?;
+    let cursor = params.get("cursor").map(OverviewCursor::decode).transpose()?;
     let intent = call.read_intent(&params)?;
     if let Some(room) = params.get("room") {
         checks::name("room", room)?;
@@ -130,9 +130,9 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
         return Ok(reply::object(StatusCode::OK, overview).with_position(read.position));
     }
 
-    let is_first = place.is_none();
+    let is_first = cursor.is_none();
     let who = call.read(intent.clone(), WhoAmI).await?;
-    let behind = place.as_ref().map(|place| place.last);
+    let behind = cursor.as_ref().map(|cursor| cursor.last);
     let reader = Reader {
         caller: &intent.caller()?,
         user: who.answer.id,
@@ -140,8 +140,8 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     };
     // Fetch one extra room to find out whether there is another page.
     let found = recent(&call.app.hub, &reader, behind, limit as usize + 1).await;
-    let (position, mut found) = found.map_err(|trouble| problem(trouble, call.path_and_query()))?;
-    let position = place.map_or(position, |place| place.position);
+    let (position, mut found) = found.map_err(|error| problem(error, call.path_and_query()))?;
+    let position = cursor.map_or(position, |cursor| cursor.position);
     let is_last = found.len() <= limit as usize;
     found.truncate(limit as usize);
     let next = found
@@ -220,7 +220,7 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
         level,
         watches,
     } = subscriber(&call, &params, resumed.or(given)).await?;
-    let place = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
+    let permit = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
     let start = Start {
         caller,
         user,
@@ -229,8 +229,8 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
         listens: true,
         watches,
     };
-    let body = run::stream(&call.app, start, place).await;
-    let body = body.map_err(|trouble| problem(trouble, call.path_and_query()))?;
+    let body = run::stream(&call.app, start, permit).await;
+    let body = body.map_err(|error| problem(error, call.path_and_query()))?;
     Ok(reply::events(body)
         .with(X_LEVEL, HeaderValue::from_static(level))
         .with_position(position))
@@ -259,7 +259,7 @@ pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
         listens: wait_ms > 0,
         watches,
     };
-    let refused = |trouble| problem(trouble, call.path_and_query());
+    let refused = |error| problem(error, call.path_and_query());
     let (until, deadline) = (Instant::now() + Duration::from_millis(wait_ms), call.deadline()?);
     let begun = Subscription::begin(Arc::clone(&call.app), start).await;
     let (mut subscription, missed) = begun.map_err(refused)?;

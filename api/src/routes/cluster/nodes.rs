@@ -49,9 +49,9 @@ pub(super) async fn add(call: Call) -> Result<Response, Problem> {
 pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
     let intent = call.admin_intent(&call.params()?)?;
     let id = call.node("id")?;
-    let told = (AuditAction::RemoveNode, vec![AuditDetail::Node(id)]);
+    let event = (AuditAction::RemoveNode, vec![AuditDetail::Node(id)]);
     let asked = call.app.replica.remove_node(id, intent.deadline);
-    call.change_cluster(&intent, Some(id), told, asked).await?;
+    call.change_cluster(&intent, Some(id), event, asked).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT))
 }
 

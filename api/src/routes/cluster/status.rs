@@ -80,12 +80,12 @@ pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
     let wire::Transfer { to } = call.json_or_default()?;
     to.map_or(Ok(()), |to| checks::node_id("to", to))?;
     let intent = call.admin_intent(&call.params()?)?;
-    let told = (
+    let event = (
         AuditAction::TransferLeadership,
         to.map(AuditDetail::Node).into_iter().collect(),
     );
     let asked = call.app.replica.transfer(to, intent.deadline);
-    let leader = call.change_cluster(&intent, None, told, asked).await?;
+    let leader = call.change_cluster(&intent, None, event, asked).await?;
     reply::json(StatusCode::OK, &wire::NewLeader { leader })
 }
 

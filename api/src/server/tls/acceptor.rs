@@ -156,7 +156,7 @@ impl ServerTls {
             .await
             .map_err(failed)?;
         let accepted = {
-            let _turn = self
+            let _permit = self
                 .handshake_permits
                 .acquire()
                 .await

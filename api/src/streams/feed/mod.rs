@@ -99,7 +99,7 @@ impl Feed {
             self.app.metrics.events_delivered.clone(),
         );
         tokio::spawn(async move {
-            let _place = self.permit;
+            let _permit = self.permit;
             let (position, after_seq) = match self.cursor {
                 RoomCursor::After(position) => (position, None),
                 RoomCursor::AfterSeq(seq) => (self.opened, Some(seq)),
@@ -281,7 +281,7 @@ impl Run {
     fn catch_up(&mut self) -> BoxFuture<'_, Result<Progress, End>> {
         Box::pin(async move {
             self.flush().await?;
-            let turn = self.backlog_permit().await?;
+            let permit = self.backlog_permit().await?;
             let after = self.after_seq.map(RoomCursor::AfterSeq);
             let after = after.unwrap_or(RoomCursor::After(self.position));
             let Some(page) = run_blocking(self.read_large(after, self.items)).await? else {
@@ -289,7 +289,7 @@ impl Run {
             };
             let (pieces, next, more) = self.take_page(page);
             let share = self.app.responses.hold(&self.rate_key, bytes_of(&pieces));
-            drop(turn);
+            drop(permit);
             self.deliver(pieces, next, more, Some(share)).await
         })
     }
@@ -297,11 +297,11 @@ impl Run {
     /// Waits for a permit to read a large backlog, and keeps the stream alive meanwhile.
     async fn backlog_permit(&mut self) -> Result<WorkPermit, End> {
         let (app, caller) = (Arc::clone(&self.app), self.rate_key.clone());
-        let mut turn = pin!(app.long_work.acquire_for_backlog(&caller, &app.responses));
+        let mut permit = pin!(app.long_work.acquire_for_backlog(&caller, &app.responses));
         loop {
             let due = self.bookmark_due();
             tokio::select! {
-                turn = &mut turn => return Ok(turn),
+                permit = &mut permit => return Ok(permit),
                 () = &mut self.shutdown => return Err(End::Silent),
                 () = self.outlet.closed() => return Err(End::Gone),
                 () = tokio::time::sleep_until(due) => {}
@@ -342,7 +342,7 @@ impl Run {
     /// Skips the query if another reader has just made it, unless `must` is set.
     async fn step_for_all(&mut self, must: bool) -> Result<Progress, End> {
         let tail = self.follower.tail();
-        let turn = tail.lock_query().await;
+        let guard = tail.lock_query().await;
         if !must && self.follower.lookup(self.position) != Lookup::Stale {
             return Ok(Progress::Behind);
         }
@@ -354,7 +354,7 @@ impl Run {
                 // Do not wait for space in this caller's part of the memory budget, because the room's other readers
                 // are waiting for this query too.
                 let app = Arc::clone(&self.app);
-                let _turn = app.long_work.acquire_for_tail().await;
+                let _permit = app.long_work.acquire_for_tail().await;
                 Box::pin(run_blocking(self.read_large(cursor, limit))).await?
             }
             QueryResult::Unknown => None,
@@ -368,7 +368,7 @@ impl Run {
             return Ok(Progress::Unknown);
         };
         let mine = self.follower.extend(after, written, next, more, self.position);
-        drop(turn);
+        drop(guard);
         match mine {
             Some((pieces, next)) => self.deliver_or_catch_up(pieces, next, more, Events::Shared).await,
             None => Ok(Progress::Behind),

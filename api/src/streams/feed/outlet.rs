@@ -53,7 +53,7 @@ impl AsRef<[u8]> for Counted {
 
 /// Returns an outlet, the response body that it feeds, and a sender for a final frame. The final frame is queued even
 /// if the reader is too slow.
-pub(crate) fn channel(patience: Duration, delivered: IntCounter) -> (Outlet, Body, oneshot::Sender<Bytes>) {
+pub(crate) fn channel(timeout: Duration, delivered: IntCounter) -> (Outlet, Body, oneshot::Sender<Bytes>) {
     let (pieces, received) = mpsc::channel(PIECES);
     let (last, last_received) = oneshot::channel();
     let outlet = Outlet {
@@ -63,7 +63,7 @@ pub(crate) fn channel(patience: Duration, delivered: IntCounter) -> (Outlet, Bod
         buffered: None,
         sent: None,
         share: None,
-        send_timeout: patience,
+        send_timeout: timeout,
         delivered,
     };
     let body = Body::from_stream(futures::stream::unfold((received, Some(last_received)), next_piece));

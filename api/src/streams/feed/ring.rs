@@ -202,20 +202,20 @@ impl Ring {
         self.bytes
     }
 
-    /// Returns the cached changes for a reader that has everything up to `position`. `told` is the room's latest
+    /// Returns the cached changes for a reader that has everything up to `position`. `notified` is the room's latest
     /// revision that this node was notified of. Cached changes are returned only while no newer change is known,
     /// because that change could have redacted a cached text.
-    pub(super) fn lookup(&self, position: Position, told: Revision) -> Lookup {
+    pub(super) fn lookup(&self, position: Position, notified: Revision) -> Lookup {
         let Some((from, to)) = self.span else {
             return Lookup::Stale;
         };
         if (position.epoch, position.space) != (to.epoch, to.space) || sort_key(position) < sort_key(from) {
             return Lookup::OutOfRange;
         }
-        if sort_key(position) > sort_key(to) && covers(position, told) {
+        if sort_key(position) > sort_key(to) && covers(position, notified) {
             return Lookup::UpToDate;
         }
-        if self.more || !covers(to, told) {
+        if self.more || !covers(to, notified) {
             return Lookup::Stale;
         }
         if sort_key(position) >= sort_key(to) {

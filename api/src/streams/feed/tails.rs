@@ -184,8 +184,8 @@ impl TailHandle {
     pub(super) fn lookup(&self, position: Position) -> Lookup {
         // Read the notified revision before the cache. The cache can only become newer in between, so it is never
         // compared with a notification that arrived after it was read.
-        let told = self.notified_revision();
-        self.tail.ring().lookup(position, told)
+        let notified = self.notified_revision();
+        self.tail.ring().lookup(position, notified)
     }
 
     pub(super) fn tail(&self) -> Arc<Tail> {

@@ -81,8 +81,8 @@ impl SocketSession {
                     if is_due && frames.is_empty() {
                         frames.push((event_frame(&encode::bookmark(subscription.position())), None));
                     }
-                    let goes_on = Some(ActiveFeed { id, subscription });
-                    FeedStep { frames, feed: goes_on }
+                    let active = Some(ActiveFeed { id, subscription });
+                    FeedStep { frames, feed: active }
                 }
                 Err(End::Expired(state)) => FeedStep {
                     frames: vec![(event_frame(&encode::expired(state)), None)],
@@ -135,7 +135,7 @@ impl SocketSession {
             watches,
         };
         let begun = Subscription::begin(Arc::clone(&self.app), start).await;
-        let (subscription, missed) = begun.map_err(|trouble| problem(trouble, ROUTE))?;
+        let (subscription, missed) = begun.map_err(|feed_error| problem(feed_error, ROUTE))?;
         let mut missed = missed.unwrap_or_default();
         missed.events.extend(subscription.presence_events());
         Ok((begins, subscription, missed))

@@ -48,9 +48,9 @@ pub(crate) const ROUTE: &str = "/v1/ws";
 const IN_FLIGHT_BODIES_MAX: usize = 2;
 
 impl SocketSession {
-    /// Serves the socket until it closes. `place` is the socket's permit under the node's limit on WebSockets.
-    pub(crate) async fn serve(self, upgrade: OnUpgrade, place: Permit, withdrawn: Option<BoxFuture<'static, ()>>) {
-        let _place = place;
+    /// Serves the socket until it closes. `permit` counts the socket under the node's limit on WebSockets.
+    pub(crate) async fn serve(self, upgrade: OnUpgrade, permit: Permit, withdrawn: Option<BoxFuture<'static, ()>>) {
+        let _permit = permit;
         let upgraded = match upgrade.await {
             Ok(upgraded) => upgraded,
             Err(error) => {
@@ -59,8 +59,8 @@ impl SocketSession {
             }
         };
         let (app, request_id) = (Arc::clone(&self.app), self.request_id.clone());
-        let mut line = Transport::new(Arc::clone(&app.service), self.rate_key.clone(), upgraded);
-        let end = Arc::new(self).run(&mut line, withdrawn).await;
+        let mut transport = Transport::new(Arc::clone(&app.service), self.rate_key.clone(), upgraded);
+        let end = Arc::new(self).run(&mut transport, withdrawn).await;
         tracing::debug!(request_id, ?end, "closing a WebSocket");
         if let Some(label) = end.label() {
             app.metrics.connections_cut.with_label_values(&[label]).inc();
@@ -68,28 +68,28 @@ impl SocketSession {
         if end == CloseReason::SlowConsumer {
             app.metrics.slow_consumers.inc();
         }
-        line.close(&end).await;
+        transport.close(&end).await;
     }
 
-    async fn run(self: Arc<Self>, line: &mut Transport, withdrawn: Option<BoxFuture<'static, ()>>) -> CloseReason {
+    async fn run(self: Arc<Self>, transport: &mut Transport, withdrawn: Option<BoxFuture<'static, ()>>) -> CloseReason {
         let limits = &self.app.limits;
         let bytes_max = IN_FLIGHT_BODIES_MAX * limits.body_bytes_max;
         let mut bytes = 0;
         let mut at_work = FuturesUnordered::new();
-        // `begins` is the future that starts a newly requested feed. `news` waits for the next events of the current
+        // `begins` is the future that starts a newly requested feed. `next_step` waits for the next events of the current
         // feed, which keeps running until the new feed replaces it.
         let mut begins: OptionFuture<NextStep> = None.into();
         let mut is_beginning = false;
-        let mut news: OptionFuture<NextStep> = None.into();
+        let mut next_step: OptionFuture<NextStep> = None.into();
         let mut untold: VecDeque<PendingFrame> = VecDeque::new();
         let mut shutdown = shutdown(&self.app);
         let mut revoked = withdrawn.unwrap_or_else(|| session_ended(&self.app, &self.caller));
-        line.send_response(&self.hello());
+        transport.send_response(&self.hello());
         let end = loop {
-            while line.has_capacity()
+            while transport.has_capacity()
                 && let Some((frame, share)) = untold.pop_front()
             {
-                line.send_text(frame, share);
+                transport.send_text(frame, share);
             }
             let may_read = at_work.len() < limits.socket_in_flight_max && bytes < bytes_max;
             tokio::select! {
@@ -98,36 +98,36 @@ impl SocketSession {
                 () = &mut revoked => break CloseReason::Revoked,
                 // Queue finished responses first, then read available frames. When there are neither, `line.event`
                 // flushes the queued responses together.
-                Some(answered) = at_work.next(), if line.has_capacity() => {
+                Some(answered) = at_work.next(), if transport.has_capacity() => {
                     let session::FinishedRequest { answer, bytes: done } = answered;
                     bytes -= done;
-                    line.send_response(&answer);
+                    transport.send_response(&answer);
                 }
-                Some(FeedStep { frames, feed: goes_on }) = &mut begins => {
+                Some(FeedStep { frames, feed: active_feed }) = &mut begins => {
                     untold.extend(frames);
                     (begins, is_beginning) = (None.into(), false);
-                    if let Some(followed) = goes_on {
-                        news = Some(Arc::clone(&self).continue_feed(followed)).into();
+                    if let Some(followed) = active_feed {
+                        next_step = Some(Arc::clone(&self).continue_feed(followed)).into();
                     }
                 }
-                Some(FeedStep { frames, feed: goes_on }) = &mut news, if untold.is_empty() => {
+                Some(FeedStep { frames, feed: active_feed }) = &mut next_step, if untold.is_empty() => {
                     untold.extend(frames);
-                    news = goes_on.map(|followed| Arc::clone(&self).continue_feed(followed)).into();
+                    next_step = active_feed.map(|followed| Arc::clone(&self).continue_feed(followed)).into();
                 }
-                event = line.next_event(may_read) => match event {
+                event = transport.next_event(may_read) => match event {
                     Event::Text(text) => match self.admit(&text).await {
                         Admitted::Work(work) => {
                             bytes += work.bytes;
                             at_work.push(Arc::clone(&self).perform(work));
                         }
-                        Admitted::Answer(answer) => line.send_response(&answer),
-                        Admitted::Follow { id, .. } if is_beginning => line.send_response(&self.refuse_second_follow(id)),
+                        Admitted::Answer(answer) => transport.send_response(&answer),
+                        Admitted::Follow { id, .. } if is_beginning => transport.send_response(&self.refuse_second_follow(id)),
                         Admitted::Follow { id, position, watches } => {
                             is_beginning = true;
                             begins = Some(Arc::clone(&self).begin_feed(id, position, watches)).into();
                         }
                     },
-                    Event::Binary => line.send_response(&self.refuse_binary()),
+                    Event::Binary => transport.send_response(&self.refuse_binary()),
                     Event::Nothing => {}
                     Event::End(end) => break end,
                 },
@@ -138,11 +138,11 @@ impl SocketSession {
         }
         // Stop reading, but answer the requests in progress. Leave part of the grace period for the close frame.
         let until = Instant::now() + drain_timeout(limits.shutdown_grace);
-        while !(at_work.is_empty() && line.is_flushed()) {
+        while !(at_work.is_empty() && transport.is_flushed()) {
             tokio::select! {
                 biased;
-                Some(answered) = at_work.next(), if line.has_capacity() => line.send_response(&answered.answer),
-                event = line.next_event(false) => if let Event::End(worse) = event { return worse },
+                Some(answered) = at_work.next(), if transport.has_capacity() => transport.send_response(&answered.answer),
+                event = transport.next_event(false) => if let Event::End(worse) = event { return worse },
                 () = tokio::time::sleep_until(until) => break,
             }
         }

@@ -89,7 +89,7 @@ impl SocketSession {
         let (begun, is_large) = (Instant::now(), text.len() > LARGE_BYTES);
         let prepared = self.prepare(text).await;
         let admitted = block_in_place_if(is_large, || {
-            let (share, _turn) = prepared.map_err(|problem| RejectedFrame {
+            let (share, _permit) = prepared.map_err(|problem| RejectedFrame {
                 id: frame::id_of(text),
                 problem,
             })?;
@@ -127,13 +127,13 @@ impl SocketSession {
             FrameRequest::Follow(position, watches) => return Ok(Admitted::Follow { id, position, watches }),
             FrameRequest::Send(send) => send,
         };
-        let room = (self.app.bodies.grow(&mut share, text.len())).and_then(|()| {
+        let reserved = (self.app.bodies.grow(&mut share, text.len())).and_then(|()| {
             self.app
                 .concurrency
                 .try_acquire(Class::Write, self.limited_caller.as_ref())
         });
-        let place = match room.map_err(Problem::from) {
-            Ok(place) => place,
+        let permit = match reserved.map_err(Problem::from) {
+            Ok(permit) => permit,
             Err(problem) => return Err(RejectedFrame { id: Some(id), problem }),
         };
         let SendRequest {
@@ -164,7 +164,7 @@ impl SocketSession {
             started_at: begun,
             bytes: text.len(),
             _share: share,
-            _permit: place,
+            _permit: permit,
         })))
     }
 
@@ -192,7 +192,7 @@ impl SocketSession {
             started_at: begun,
             bytes,
             _share,
-            _permit: _place,
+            _permit,
         } = *work;
         let performed = AssertUnwindSafe(self.propose(&id, envelope, options))
             .catch_unwind()

@@ -57,8 +57,8 @@ pub(crate) fn event_frame(written: &EncodedEvent) -> String {
     format!(r#"{{"type":"event","event":"{event}","position":"{position}","data":{data}}}"#)
 }
 
-pub(crate) fn encode(news: FeedEvent) -> Option<EncodedEvent> {
-    let FeedEvent { position, body, .. } = news;
+pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
+    let FeedEvent { position, body, .. } = feed_event;
     let rev = position.revision.0;
     let (event, data) = match body {
         FeedEventBody::Room { room, change } => sse::encode_change(&room, position.revision, change)?,

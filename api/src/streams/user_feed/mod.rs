@@ -13,8 +13,8 @@ use quorate_service::sync::hub::FeedError;
 use crate::http::problem::Problem;
 
 /// Converts the error to the response for a request to `path_and_query`.
-pub(crate) fn problem(trouble: FeedError, path_and_query: &str) -> Problem {
-    match trouble {
+pub(crate) fn problem(feed_error: FeedError, path_and_query: &str) -> Problem {
+    match feed_error {
         FeedError::Replica(error) => Problem::from_replica(error, true, path_and_query),
         FeedError::Refused(rejection, state) => {
             let problem = Problem::refused(rejection);

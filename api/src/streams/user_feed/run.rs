@@ -18,16 +18,16 @@ use crate::streams::feed::outlet::{self, Outlet};
 use crate::streams::feed::{End, shutdown_or_revoked};
 use crate::streams::sse;
 
-/// Starts the stream and returns its body. Fails if the reader has no access or its position has expired. `place`
+/// Starts the stream and returns its body. Fails if the reader has no access or its position has expired. `permit`
 /// counts against [`crate::Limits::streams_max`] while the stream runs.
-pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Permit) -> Result<Body, FeedError> {
+pub(crate) async fn stream(app: &Arc<App>, start: Start, permit: Permit) -> Result<Body, FeedError> {
     let begun = start.position;
     let (subscription, missed) = Subscription::begin(Arc::clone(app), start).await?;
     let mut missed = missed.unwrap_or_default();
     missed.events.extend(subscription.presence_events());
     let (outlet, body, last) = outlet::channel(app.limits.slow_consumer_after, app.metrics.events_delivered.clone());
     tokio::spawn(async move {
-        let _place = place;
+        let _permit = permit;
         let mut run = Run {
             outlet,
             subscription,

@@ -85,13 +85,13 @@ struct Missed {
 }
 
 impl Missed {
-    fn of(CatchUp { page, receiver: ear }: CatchUp) -> Self {
+    fn of(CatchUp { page, receiver }: CatchUp) -> Self {
         let events = page.news.into_iter().filter_map(encode).collect();
         Self {
             batch: Batch { events, share: None },
             next: page.next,
             more: page.more,
-            receiver: ear,
+            receiver,
         }
     }
 }
@@ -159,7 +159,7 @@ impl Subscription {
 
     /// Waits for the next batch, which may be empty. Cancel safe.
     pub(crate) async fn next(&mut self) -> Result<Batch, End> {
-        let Some(ear) = &mut self.receiver else {
+        let Some(receiver) = &mut self.receiver else {
             return match self.catch_up().await {
                 Ok(mut missed) => {
                     // If the reader has caught up, add the current presence, because it got no presence events while
@@ -185,7 +185,7 @@ impl Subscription {
                 Err(_) => Err(End::Silent),
             };
         };
-        match ear.recv().await {
+        match receiver.recv().await {
             Some(first) => Ok(self.recv_batch(Some(first))),
             // The queue of live events was closed, because the reader fell behind or the hub dropped its index of users
             // and rooms. The reader must catch up again.
@@ -203,13 +203,13 @@ impl Subscription {
             () = tokio::time::sleep_until(due) => {}
         }
         // Read the position before draining the queue. All events up to that position are then already in the queue.
-        let told = hub::emitted_position(&self.app.hub).await;
+        let emitted = hub::emitted_position(&self.app.hub).await;
         let batch = self.recv_batch(None);
-        if let Some(told) = told
+        if let Some(emitted) = emitted
             && self.is_drained
-            && told.revision > self.position.revision
+            && emitted.revision > self.position.revision
         {
-            self.position = told;
+            self.position = emitted;
         }
         Ok(NextBatch {
             batch,
@@ -255,7 +255,7 @@ impl Subscription {
             // Wait until the hub's index contains this user before taking a concurrency permit, so that no permit is
             // held while the index is rebuilt.
             hub::wait_for_index(&app.hub, &reader).await?;
-            let _turn = app.long_work.acquire_for_backlog(&rate_key, &app.responses).await;
+            let _permit = app.long_work.acquire_for_backlog(&rate_key, &app.responses).await;
             // No byte limit is needed here, because the state machine returns at most about 256 KiB of events per
             // query.
             let read = async {
@@ -314,11 +314,11 @@ impl Subscription {
 
     fn drain(&mut self, first: Option<EventBatch>) -> Vec<EncodedEvent> {
         let (mut events, mut bytes) = (Vec::new(), 0);
-        let mut told = first;
+        let mut batch = first;
         self.is_drained = false;
         loop {
-            let in_passing = told.as_ref().is_some_and(|told| told.is_ephemeral);
-            for event in told.iter().flat_map(|told| told.events.iter()) {
+            let in_passing = batch.as_ref().is_some_and(|batch| batch.is_ephemeral);
+            for event in batch.iter().flat_map(|batch| batch.events.iter()) {
                 if in_passing {
                     events.push(EncodedEvent {
                         position: self.position,
@@ -337,7 +337,7 @@ impl Subscription {
             if bytes >= DRAIN_BYTES_MAX {
                 break;
             }
-            told = match self.receiver.as_mut().map(EventReceiver::try_recv) {
+            batch = match self.receiver.as_mut().map(EventReceiver::try_recv) {
                 Some(Ok(next)) => Some(next),
                 Some(Err(TryRecvError::Empty)) => {
                     self.is_drained = true;

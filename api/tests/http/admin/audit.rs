@@ -63,11 +63,11 @@ fn line(record: &Record) -> String {
 }
 
 /// Waits until the audit has a record of this action, then returns all such records as text.
-async fn wait_for_records(node: &Node, deed: AuditAction) -> Vec<String> {
+async fn wait_for_records(node: &Node, action: AuditAction) -> Vec<String> {
     let found = with_timeout(async {
         loop {
             let mut found = records(node);
-            found.retain(|record| record.deed == deed);
+            found.retain(|record| record.deed == action);
             if !found.is_empty() {
                 return found;
             }

@@ -96,7 +96,7 @@ fn lossless_webp(side: u32, group: u32) -> Vec<u8> {
     fields.extend([(0, 2), (1, 1), (7, 3), (0, 1)]);
     fields.extend([group & 0xff, group >> 8, 0, 0, 0].into_iter().flat_map(only));
     fields.extend((0..5 * (group + 1)).flat_map(|_| only(0)));
-    let bits_of = |(value, count): (u32, u32)| (0..count).map(move |place| (value >> place & 1) as u8);
+    let bits_of = |(value, count): (u32, u32)| (0..count).map(move |shift| (value >> shift & 1) as u8);
     let bits: Vec<u8> = fields.into_iter().flat_map(bits_of).collect();
     let byte_of = |bits: &[u8]| bits.iter().rfold(0, |byte, bit| byte << 1 | bit);
     let mut stream: Vec<u8> = bits.chunks(8).map(byte_of).collect();

@@ -301,10 +301,10 @@ async fn shutdown_lets_requests_finish_and_ends_streams() {
     read_until(&mut stream, "event: bookmark").await;
     let seen = node.replica.writes.lock().unwrap().len();
     node.replica.hold(true);
-    let mut under_way = node.connect().await;
+    let mut in_flight = node.connect().await;
     let body = r#"{"text":"a"}"#;
     let head = "POST /v1/rooms/hall/messages HTTP/1.1\r\nhost: q\r\ncontent-type: application/json\r\ncontent-length";
-    under_way
+    in_flight
         .write_all(format!("{head}: {}\r\n\r\n{body}", body.len()).as_bytes())
         .await
         .unwrap();
@@ -319,7 +319,7 @@ async fn shutdown_lets_requests_finish_and_ends_streams() {
     assert!(TcpStream::connect(node.addr).await.is_err());
     assert!(!node.task.is_finished());
     node.replica.hold(false);
-    let answer = read_to_end(&mut under_way).await;
+    let answer = read_to_end(&mut in_flight).await;
     assert!(answer.starts_with("HTTP/1.1 201 "), "{answer}");
     with_timeout(node.task).await.unwrap().unwrap();
 }
@@ -328,8 +328,8 @@ async fn shutdown_lets_requests_finish_and_ends_streams() {
 async fn shutdown_waits_at_most_the_grace_period() {
     let node = TestServer::start(|limits| limits.shutdown_grace = SHORT).await;
     node.replica.hold(true);
-    let mut under_way = node.connect().await;
-    under_way
+    let mut in_flight = node.connect().await;
+    in_flight
         .write_all(b"GET /v1/users HTTP/1.1\r\nhost: q\r\n\r\n")
         .await
         .unwrap();
@@ -338,5 +338,5 @@ async fn shutdown_waits_at_most_the_grace_period() {
     }
     node.stop.cancel();
     with_timeout(node.task).await.unwrap().unwrap();
-    assert_eq!(read_to_end(&mut under_way).await, "");
+    assert_eq!(read_to_end(&mut in_flight).await, "");
 }

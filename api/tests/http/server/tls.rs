@@ -157,10 +157,13 @@ async fn http2_is_negotiated_when_the_client_offers_it() {
 }
 
 /// Sends one request on a keep-alive connection and returns the response.
-async fn get_livez(line: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin)) -> String {
-    line.write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n").await.unwrap();
+async fn get_livez(connection: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin)) -> String {
+    connection
+        .write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n")
+        .await
+        .unwrap();
     let mut answer = vec![0; 4096];
-    let bytes = with_timeout(line.read(&mut answer)).await.unwrap();
+    let bytes = with_timeout(connection.read(&mut answer)).await.unwrap();
     String::from_utf8_lossy(&answer[..bytes]).into_owned()
 }
 

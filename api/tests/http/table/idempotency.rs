@@ -37,8 +37,8 @@ fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
         before.iter().count() + 2,
         "{case}: a row was deleted"
     );
-    let standing = |state: &MemoryView| progress(state, SpaceId::MAIN).unwrap();
-    assert_eq!(standing(after), standing(before), "{case}");
+    let progress_of = |state: &MemoryView| progress(state, SpaceId::MAIN).unwrap();
+    assert_eq!(progress_of(after), progress_of(before), "{case}");
 }
 
 #[tokio::test]

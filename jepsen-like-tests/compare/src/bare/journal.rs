@@ -69,13 +69,13 @@ impl Journal {
     }
 
     pub(super) fn read(&self, room: &str, seq: u64) -> Result<Option<String>> {
-        let place = {
+        let location = {
             let rooms = self.synced.rooms.lock().expect("no holder of this lock panics");
             let index = seq.checked_sub(self.synced.first_seq);
             let texts = rooms.get(room);
             texts.and_then(|texts| texts.get(usize::try_from(index?).ok()?).copied())
         };
-        let Some((offset, length)) = place else {
+        let Some((offset, length)) = location else {
             return Ok(None);
         };
         let mut text = vec![0; length];
@@ -94,13 +94,13 @@ fn write(written: &Synced, mut orders: mpsc::Receiver<Append>) {
         while let Ok(next) = orders.try_recv() {
             batch.push(next);
         }
-        let mut places = Vec::with_capacity(batch.len());
+        let mut locations = Vec::with_capacity(batch.len());
         for Append { room, text, .. } in &batch {
             // Store both lengths, the room and the text, so that the file could be read without the index.
             bytes.extend((room.len() as u32).to_le_bytes());
             bytes.extend((text.len() as u32).to_le_bytes());
             bytes.extend(room.as_bytes());
-            places.push((end + bytes.len() as u64, text.len()));
+            locations.push((end + bytes.len() as u64, text.len()));
             bytes.extend(text.as_bytes());
         }
         let synced = (&written.file)
@@ -117,11 +117,11 @@ fn write(written: &Synced, mut orders: mpsc::Receiver<Append>) {
             Append {
                 room, reply: placed, ..
             },
-            place,
-        ) in batch.drain(..).zip(places)
+            location,
+        ) in batch.drain(..).zip(locations)
         {
             let texts = rooms.entry(room).or_default();
-            texts.push(place);
+            texts.push(location);
             // The sender may have stopped waiting.
             let _ = placed.send(written.first_seq + texts.len() as u64 - 1);
         }

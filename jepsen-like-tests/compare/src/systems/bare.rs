@@ -35,10 +35,10 @@ impl Bare {
             format!("--answers={}", file.display()),
         ];
         servers.start("bare", program.binary(), args.into())?;
-        let patience = Deadline::new("the bare handler listens", READY_WITHIN);
+        let deadline = Deadline::new("the bare handler listens", READY_WITHIN);
         while let Err(error) = TcpStream::connect(&address).await {
             servers.check()?;
-            patience.wait_or_fail(error).await?;
+            deadline.wait_or_fail(error).await?;
         }
         let url = format!("http://{address}");
         let stage = Fixture::made_before(&client(&[&url])?, answers.tag(), stage_spec(answers.rooms()));

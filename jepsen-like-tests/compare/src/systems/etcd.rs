@@ -74,12 +74,12 @@ impl Etcd {
         let texts = Texts::new(VALUE_BYTES);
         for room in 0..rooms {
             let (channels, texts) = (&channels, &texts);
-            let puts = (0..VALUES).map(|place| async move {
+            let puts = (0..VALUES).map(|index| async move {
                 let request = Put {
-                    key: read_key(room, place),
-                    value: texts.text(place).into(),
+                    key: read_key(room, index),
+                    value: texts.text(index).into(),
                 };
-                put(&channels[place as usize % channels.len()], &request).await
+                put(&channels[index as usize % channels.len()], &request).await
             });
             try_join_all(puts).await?;
         }
@@ -202,7 +202,7 @@ impl Target for Gets {
             let right = found.len() as u64 == self.count
                 && (first..)
                     .zip(&found)
-                    .all(|(place, value)| holds(&self.texts, value, place));
+                    .all(|(index, value)| holds(&self.texts, value, index));
             if !right {
                 let words = format!("{} values from {first} in {room}, expected {}", found.len(), self.count);
                 return Err(Fault::Wrong(words));
@@ -216,9 +216,9 @@ impl Target for Gets {
     }
 }
 
-/// Returns the key of a stored value. Keys sort by `place`, so the key after the last can serve as a range's end.
-fn read_key(room: usize, place: u64) -> Bytes {
-    format!("r{room}/{place:016x}").into()
+/// Returns the key of a stored value. Keys sort by `index`, so the key after the last can serve as a range's end.
+fn read_key(room: usize, index: u64) -> Bytes {
+    format!("r{room}/{index:016x}").into()
 }
 
 fn holds(texts: &Texts, value: &[u8], number: u64) -> bool {
@@ -236,12 +236,12 @@ pub(super) fn fault(status: &Status) -> Fault {
 
 /// Waits until all members agree on a leader, and returns its endpoint.
 async fn wait_leader(servers: &Servers, urls: &[String; 3]) -> Result<Endpoint> {
-    let patience = Deadline::new("etcd has a leader", READY_WITHIN);
+    let deadline = Deadline::new("etcd has a leader", READY_WITHIN);
     loop {
         servers.check()?;
         match leader(urls).await {
             Ok(leader) => return Ok(leader),
-            Err(error) => patience.wait_or_fail(format!("{error:#}")).await?,
+            Err(error) => deadline.wait_or_fail(format!("{error:#}")).await?,
         }
     }
 }

@@ -181,13 +181,13 @@ fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, 
 
 /// Creates the stream, retrying until that succeeds. Returns the index of the server that leads it.
 async fn make_stream(servers: &Servers, addresses: &[String]) -> Result<usize> {
-    let patience = Deadline::new("JetStream has a stream with three replicas", READY_WITHIN);
+    let deadline = Deadline::new("JetStream has a stream with three replicas", READY_WITHIN);
     loop {
         servers.check()?;
         match tokio::time::timeout(MAKE_WITHIN, try_to_make_stream(addresses)).await {
             Ok(Ok(leader)) => return Ok(leader),
-            Ok(Err(error)) => patience.wait_or_fail(format!("{error:#}")).await?,
-            Err(_) => patience.wait_or_fail("no answer in time").await?,
+            Ok(Err(error)) => deadline.wait_or_fail(format!("{error:#}")).await?,
+            Err(_) => deadline.wait_or_fail("no answer in time").await?,
         }
     }
 }

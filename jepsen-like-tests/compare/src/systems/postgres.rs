@@ -86,9 +86,9 @@ impl Postgres {
     async fn fill(&self, rooms: usize) -> Result<()> {
         let inserts = &self.inserts(rooms);
         for room in 0..rooms as u64 {
-            let all = (0..MESSAGES).map(|place| async move {
-                let connection = place as usize % inserts.connections.len();
-                inserts.insert(connection, room, place).await
+            let all = (0..MESSAGES).map(|index| async move {
+                let connection = index as usize % inserts.connections.len();
+                inserts.insert(connection, room, index).await
             });
             try_join_all(all).await?;
         }
@@ -241,7 +241,7 @@ impl Target for Selects {
         let found = found.map_err(|error| fault(&error))?;
         if call.number.is_multiple_of(CHECKED) {
             let right = found.len() as u64 == self.count
-                && (first..).zip(&found).all(|(place, row)| holds(&self.texts, row, place));
+                && (first..).zip(&found).all(|(index, row)| holds(&self.texts, row, index));
             if !right {
                 let words = format!(
                     "{} messages from {first} in {room}, expected {}",
@@ -403,7 +403,7 @@ fn settings(id: usize, ports: &[u16], password: &str) -> Result<String> {
 
 /// Waits until both standbys are streaming, then creates the table. Without a standby, a commit would block.
 async fn make_table(servers: &Servers, config: &Config) -> Result<()> {
-    let patience = Deadline::new("PostgreSQL has two synchronous standbys", READY_WITHIN);
+    let deadline = Deadline::new("PostgreSQL has two synchronous standbys", READY_WITHIN);
     loop {
         servers.check()?;
         match standbys(config).await {
@@ -411,8 +411,8 @@ async fn make_table(servers: &Servers, config: &Config) -> Result<()> {
                 client.batch_execute(TABLE).await?;
                 return Ok(());
             }
-            Ok((_, count)) => patience.wait_or_fail(format!("there are {count}")).await?,
-            Err(error) => patience.wait_or_fail(error).await?,
+            Ok((_, count)) => deadline.wait_or_fail(format!("there are {count}")).await?,
+            Err(error) => deadline.wait_or_fail(error).await?,
         }
     }
 }

@@ -165,7 +165,7 @@ pub(super) fn stage_spec(rooms: usize) -> FixtureSpec {
 
 /// Waits until every node is ready, and returns the leader's URL.
 async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
-    let patience = Deadline::new("all nodes of Quorate are ready", READY_WITHIN);
+    let deadline = Deadline::new("all nodes of Quorate are ready", READY_WITHIN);
     let probe = reqwest::Client::builder()
         .no_proxy()
         .timeout(Duration::from_secs(1))
@@ -179,7 +179,7 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
                 let good = answer.as_ref().is_ok_and(|answer| answer.status().is_success());
                 match (must, good) {
                     (true, false) => {
-                        patience.wait_or_fail(format!("{url}/{path}: {answer:?}")).await?;
+                        deadline.wait_or_fail(format!("{url}/{path}: {answer:?}")).await?;
                         continue 'again;
                     }
                     (false, true) => leader = Some(url.clone()),
@@ -189,7 +189,7 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
         }
         match leader {
             Some(leader) => return Ok(leader),
-            None => patience.wait_or_fail("there is no leader").await?,
+            None => deadline.wait_or_fail("there is no leader").await?,
         }
     }
 }

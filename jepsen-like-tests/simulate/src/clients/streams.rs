@@ -68,10 +68,10 @@ async fn send_one(stage: &ClientState, core: &Core) {
 /// edit.
 async fn edit_one(stage: &ClientState, core: &Core, rng: &mut ChaCha8Rng) {
     let seq = {
-        let told = lock(&stage.streamed_seqs);
-        match told.len() {
+        let streamed = lock(&stage.streamed_seqs);
+        match streamed.len() {
             0 => return,
-            all => told[rng.random_range(0..all)],
+            all => streamed[rng.random_range(0..all)],
         }
     };
     let text = stage.new_name();

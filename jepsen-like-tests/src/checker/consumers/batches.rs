@@ -77,13 +77,13 @@ pub(super) fn check(all: &[Pair], judgement: &mut Findings) -> Result<u64> {
 
 /// Checks that only one member at a time holds a batch of the room. `batches` is ordered by request time.
 fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Findings) {
-    for (place, batch) in batches.iter().enumerate() {
+    for (index, batch) in batches.iter().enumerate() {
         let ids = || batch.deliveries.iter().map(|delivery| &delivery.id);
         let all_acked = ids().map(|id| begun_ns(replies.acks.get(id))).max();
         let any_nacked = ids().map(|id| begun_ns(replies.nacks.get(id))).min();
         let ends = all_acked.into_iter().chain(any_nacked);
         let held_until = ends.fold(batch.visible_until_ns, u64::min);
-        let later = batches[place + 1..].iter().map(|other| other.asked);
+        let later = batches[index + 1..].iter().map(|other| other.asked);
         for other in later.take_while(|other| other.invoke_ns() < held_until) {
             if other.invoke_ns() > batch.asked.complete_ns() && other.complete_ns() < held_until {
                 judgement.report_violation(format_args!(

@@ -99,7 +99,7 @@ impl Checker for Feeds {
             }
         }
         let mut folds: BTreeMap<&str, FeedState> = BTreeMap::new();
-        let (mut users, mut unread, mut told) = (BTreeSet::new(), 0, 0);
+        let (mut users, mut unread, mut delivered) = (BTreeSet::new(), 0, 0);
         for pair in pairs.iter().filter(|pair| pair.outcome() == Outcome::Done) {
             let index = pair.index();
             match pair.f() {
@@ -111,7 +111,7 @@ impl Checker for Feeds {
                     let user = pair.key()?;
                     let fold = folds.get_mut(user).context("a feed without an overview")?;
                     for event in pair.answered::<Vec<FeedItem>>()? {
-                        told += 1;
+                        delivered += 1;
                         if let Some(ban) = bans.iter().find(|ban| ban.forbids(user, &event)) {
                             judgement.report_violation(format_args!(
                                 "told of a ban's room: {user} was banned from {} by event {}, but received {event:?} in event {index}",
@@ -144,7 +144,7 @@ impl Checker for Feeds {
             }
         }
         judgement.counts.insert("users", users.len() as u64);
-        judgement.counts.insert("events", told);
+        judgement.counts.insert("events", delivered);
         judgement.counts.insert("unread messages", unread);
         judgement.counts.insert("bans", bans.len() as u64);
         Ok(judgement)

@@ -67,10 +67,10 @@ fn a_feed_that_matches_the_overview_passes_even_with_duplicates() {
 
 #[test]
 fn a_missing_event_is_found() {
-    let told = "not what the feed told";
+    let message = "not what the feed told";
     let last = || summary(1, 2, 1, 3);
-    assert_eq!(violations(&followed(events()[..3].to_vec(), last())), [told]);
-    assert_eq!(violations(&followed(events()[..2].to_vec(), last())), [told]);
+    assert_eq!(violations(&followed(events()[..3].to_vec(), last())), [message]);
+    assert_eq!(violations(&followed(events()[..2].to_vec(), last())), [message]);
     let mut gap = events();
     gap.remove(1);
     assert!(violations(&followed(gap, last())).contains(&"no such event can come".to_owned()));
@@ -85,9 +85,9 @@ fn only_events_from_before_leaving_a_room_may_be_redelivered() {
         done(&mut script, DRAIN_ROOMS, "ann", Value::Null, json!([]));
         violations(&script)
     };
-    let told = "not what the feed told";
-    assert_eq!(after(40), [told]);
-    assert_eq!(after(50), ["no such event can come", told]);
+    let message = "not what the feed told";
+    assert_eq!(after(40), [message]);
+    assert_eq!(after(50), ["no such event can come", message]);
 }
 
 #[test]

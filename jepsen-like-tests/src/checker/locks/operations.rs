@@ -94,7 +94,7 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
         Outcome::Refused => UseOutcome::NotDone,
         Outcome::Unknown => UseOutcome::Unknown,
     };
-    let (name, under, deed) = match pair.f() {
+    let (name, under, action) = match pair.f() {
         ADD => {
             let Addition { lock, token, is_fenced } = pair.request_value()?;
             if !is_fenced {
@@ -113,7 +113,7 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
             let seq = (outcome == Outcome::Done)
                 .then(|| seq.context("an accepted fence write has no seq"))
                 .transpose()?;
-            let deed = Action::Fence(seq);
+            let action = Action::Fence(seq);
             // The resource rejects a write only if its token is stale.
             let result = if outcome == Outcome::Refused {
                 UseOutcome::Lost
@@ -125,7 +125,7 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
             lock.uses.push(TokenUse {
                 span,
                 token: under.token,
-                action: deed,
+                action,
                 result,
             });
             return Ok(());
@@ -161,7 +161,7 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
     lock.uses.push(TokenUse {
         span,
         token: under.token,
-        action: deed,
+        action,
         result,
     });
     Ok(())
@@ -190,27 +190,27 @@ pub(super) fn count(locks: &BTreeMap<String, Lock>, judgement: &mut Findings) {
         add("attempts unknown or cancelled", attempts(Outcome::Unknown));
         add(
             "renewals",
-            uses(|deed| matches!(deed, Action::Renew(_)), UseOutcome::Done),
+            uses(|action| matches!(action, Action::Renew(_)), UseOutcome::Done),
         );
         add(
             "releases",
-            uses(|deed| matches!(deed, Action::Release), UseOutcome::Done),
+            uses(|action| matches!(action, Action::Release), UseOutcome::Done),
         );
         add(
             "guarded writes",
-            uses(|deed| matches!(deed, Action::Write(_)), UseOutcome::Done),
+            uses(|action| matches!(action, Action::Write(_)), UseOutcome::Done),
         );
         add(
             "guarded writes that were too late",
-            uses(|deed| matches!(deed, Action::Write(_)), UseOutcome::Lost),
+            uses(|action| matches!(action, Action::Write(_)), UseOutcome::Lost),
         );
         add(
             "writes that a fence accepted",
-            uses(|deed| matches!(deed, Action::Fence(_)), UseOutcome::Done),
+            uses(|action| matches!(action, Action::Fence(_)), UseOutcome::Done),
         );
         add(
             "writes that a fence refused",
-            uses(|deed| matches!(deed, Action::Fence(_)), UseOutcome::Lost),
+            uses(|action| matches!(action, Action::Fence(_)), UseOutcome::Lost),
         );
         add("looks", lock.reads.len());
     }

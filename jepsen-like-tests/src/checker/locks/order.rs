@@ -64,11 +64,11 @@ impl Hold {
         let Some(ttl_ns) = self.ttl_ns else { return granted_ns };
         let from = |asked_ns: u64, ttl_ns: u64| asked_ns.max(granted_ns).saturating_add(ttl_ns);
         let done = self.renewals.iter().rposition(|(_, _, is_done)| *is_done);
-        let last = done.map(|place| from(self.renewals[place].0, self.renewals[place].1));
+        let last = done.map(|index| from(self.renewals[index].0, self.renewals[index].1));
         let mut end = last.unwrap_or(granted_ns.saturating_add(ttl_ns));
         // A renewal of unknown outcome may have shortened the hold. This includes one that was requested before the
         // last acknowledged renewal, because it may have been applied later.
-        let done_ns = done.map_or(0, |place| self.renewals[place].0);
+        let done_ns = done.map_or(0, |index| self.renewals[index].0);
         for (asked_ns, ttl_ns, _) in self.renewals.iter().filter(|(_, _, is_done)| !is_done) {
             end = end.min(from(done_ns.max(*asked_ns), *ttl_ns));
         }
@@ -164,7 +164,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Findings) -> Earlie
 /// Returns the lock's successful operations, sorted by token, phase and start time.
 fn ordered(lock: &Lock) -> Vec<Ordered> {
     let mut ordered = Vec::new();
-    let mut place = |token, phase, span, what| {
+    let mut add_ordered = |token, phase, span, what| {
         ordered.push(Ordered {
             token,
             phase,
@@ -175,22 +175,22 @@ fn ordered(lock: &Lock) -> Vec<Ordered> {
     };
     for attempt in &lock.attempts {
         if let Some(granted) = attempt.granted {
-            place(granted.token, Phase::Grant, attempt.span, "the grant");
+            add_ordered(granted.token, Phase::Grant, attempt.span, "the grant");
         }
     }
     for used in lock.uses.iter().filter(|used| used.result == UseOutcome::Done) {
         match used.action {
-            Action::Renew(_) => place(used.token, Phase::Held, used.span, "a renewal"),
-            Action::Write(_) => place(used.token, Phase::Held, used.span, "a guarded write"),
-            Action::Release => place(used.token, Phase::Release, used.span, "the release"),
+            Action::Renew(_) => add_ordered(used.token, Phase::Held, used.span, "a renewal"),
+            Action::Write(_) => add_ordered(used.token, Phase::Held, used.span, "a guarded write"),
+            Action::Release => add_ordered(used.token, Phase::Release, used.span, "the release"),
             // An external resource does not know who holds the lock, so its writes are not part of the order.
             Action::Fence(_) => {}
         }
     }
     for (span, seen) in &lock.reads {
         match &seen.holder {
-            Some(holder) => place(holder.token, Phase::Held, *span, READ_OF_HELD_LOCK),
-            None => place(seen.last_token, Phase::Free, *span, "a read of the free lock"),
+            Some(holder) => add_ordered(holder.token, Phase::Held, *span, READ_OF_HELD_LOCK),
+            None => add_ordered(seen.last_token, Phase::Free, *span, "a read of the free lock"),
         }
     }
     ordered.sort_by_key(|operation| (operation.token, operation.phase, operation.span.invoke_ns));

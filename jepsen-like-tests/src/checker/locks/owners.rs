@@ -89,11 +89,11 @@ fn check_queue_order(
     owner: &str,
     judgement: &mut Findings,
 ) {
-    let Some(place) = before.queue.iter().position(|waiter| waiter == owner) else {
+    let Some(index) = before.queue.iter().position(|waiter| waiter == owner) else {
         return;
     };
     let still: HashSet<&String> = now.queue.iter().collect();
-    if let Some(passed) = before.queue[..place].iter().find(|waiter| still.contains(waiter)) {
+    if let Some(passed) = before.queue[..index].iter().find(|waiter| still.contains(waiter)) {
         judgement.report_violation(format_args!(
             "out of turn: event {} sees that {owner} holds {name}, but {passed} queued earlier and still waits",
             span.index

@@ -24,12 +24,12 @@ pub(super) fn check_connection(
     index: u64,
     begin: &StreamStart,
     frames: &[Frame],
-    told: &ExpectedChanges,
+    expected: &ExpectedChanges,
     judgement: &mut Findings,
 ) {
     let start = match begin {
         StreamStart::Seq { .. } => None,
-        StreamStart::Id { after, rev } => rev.or_else(|| told.sent_at(*after)),
+        StreamStart::Id { after, rev } => rev.or_else(|| expected.sent_at(*after)),
     };
     let mut progress = Progress {
         seq: begin.after(),
@@ -39,12 +39,12 @@ pub(super) fn check_connection(
         bookmark: None,
     };
     for frame in frames {
-        let place = match frame {
-            Frame::Message { seq, .. } => told.sent_at(*seq),
+        let position = match frame {
+            Frame::Message { seq, .. } => expected.sent_at(*seq),
             Frame::Edit { rev, .. } | Frame::Redact { rev, .. } => Some(*rev),
             Frame::Bookmark { .. } | Frame::Other { .. } => None,
         };
-        if let Some(rev) = place {
+        if let Some(rev) = position {
             if progress.bookmark.is_some_and(|bookmark| rev <= bookmark) {
                 judgement.report_violation(format_args!(
                     "behind a bookmark: the connection of event {index} to {room} delivered rev {rev} after a bookmark \
@@ -60,10 +60,10 @@ pub(super) fn check_connection(
             progress.rev = progress.rev.max(Some(rev));
         }
         match frame {
-            Frame::Message { seq, text } => message(room, index, *seq, text.as_deref(), &mut progress, told, judgement),
+            Frame::Message { seq, text } => message(room, index, *seq, text.as_deref(), &mut progress, expected, judgement),
             Frame::Edit { seq, rev, text } => {
                 progress.edits.insert(*rev);
-                let is_asked = told.may_be_edited(*seq) && told.may_have_text(*seq, text.as_deref());
+                let is_asked = expected.may_be_edited(*seq) && expected.may_have_text(*seq, text.as_deref());
                 if !is_asked {
                     judgement.report_violation(format_args!(
                         "phantom: the connection of event {index} to {room} delivered an edit of seq {seq} to {text:?} \
@@ -71,18 +71,18 @@ pub(super) fn check_connection(
                     ));
                 }
             }
-            Frame::Redact { seq, .. } if !told.may_be_redacted(*seq) => judgement.report_violation(format_args!(
+            Frame::Redact { seq, .. } if !expected.may_be_redacted(*seq) => judgement.report_violation(format_args!(
                 "phantom: the connection of event {index} to {room} delivered a redaction of seq {seq} that nobody asked for"
             )),
             Frame::Bookmark { rev } => {
-                bookmark(room, index, *rev, &mut progress, told, judgement);
+                bookmark(room, index, *rev, &mut progress, expected, judgement);
             }
             Frame::Redact { .. } | Frame::Other { .. } => {}
         }
     }
     // Changes arrive in rev order, so every edit up to the last delivered rev must have been delivered.
     if let (Some(from), Some(to)) = (progress.complete_from, progress.rev.max(progress.bookmark)) {
-        for (rev, asked) in told.edits_between(from, to) {
+        for (rev, asked) in expected.edits_between(from, to) {
             if !progress.edits.contains(&rev) {
                 judgement.report_violation(format_args!(
                     "edit left out: the connection of event {index} to {room} passed rev {rev} without the edit of \
@@ -99,7 +99,7 @@ fn message(
     seq: u64,
     text: Option<&str>,
     progress: &mut Progress,
-    told: &ExpectedChanges,
+    expected: &ExpectedChanges,
     judgement: &mut Findings,
 ) {
     let after = progress.seq;
@@ -113,12 +113,12 @@ fn message(
         ));
     }
     progress.seq = after.max(seq);
-    if seq > told.last_seq() {
+    if seq > expected.last_seq() {
         judgement.report_violation(format_args!(
             "vanished: the connection of event {index} to {room} delivered seq {seq}, and the room ends at {}",
-            told.last_seq()
+            expected.last_seq()
         ));
-    } else if !told.may_have_text(seq, text) {
+    } else if !expected.may_have_text(seq, text) {
         judgement.report_violation(format_args!(
             "wrong text: the connection of event {index} to {room} delivered seq {seq} as {text:?}"
         ));
@@ -130,10 +130,10 @@ fn bookmark(
     index: u64,
     rev: u64,
     progress: &mut Progress,
-    told: &ExpectedChanges,
+    expected: &ExpectedChanges,
     judgement: &mut Findings,
 ) {
-    if let Some(sent) = told.last_sent_by(rev)
+    if let Some(sent) = expected.last_sent_by(rev)
         && sent > progress.seq
     {
         judgement.report_violation(format_args!(

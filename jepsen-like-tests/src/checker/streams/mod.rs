@@ -191,11 +191,11 @@ fn check_drains(name: &str, room: &Room<'_>, judgement: &mut Findings) {
                 "diverged: nodes {first_node} and {node} have different contents for room {name}"
             ));
         }
-        for (place, (seq, _)) in page.iter().enumerate() {
-            if *seq != place as u64 + 1 {
+        for (position, (seq, _)) in page.iter().enumerate() {
+            if *seq != position as u64 + 1 {
                 judgement.report_violation(format_args!(
                     "hole: room {name} on node {node} has seq {seq} where {} belongs",
-                    place + 1
+                    position + 1
                 ));
                 break;
             }

@@ -104,12 +104,12 @@ fn a_write_that_is_answered_late_does_not_stop_the_search() {
     let events = script.sorted();
     let judgement = windows(&events);
     assert_eq!(judgement.violations, Vec::<String>::new());
-    let told = (
+    let expected = (
         judgement.counts["operations"],
         judgement.counts["undecided windows"],
         judgement.counts["windows too long to search"],
     );
-    assert_eq!(told, (2 * length - 1, 0, 0));
+    assert_eq!(expected, (2 * length - 1, 0, 0));
     assert!(judgement.counts["windows"] >= 10, "{judgement:?}");
 }
 

@@ -55,13 +55,13 @@ impl Member {
 
     pub(super) async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
-            let dice = &mut self.client.rng;
-            let max = match dice.random_ratio(1, SMALL_ONE_IN) {
-                true => dice.random_range(1..=SMALL_BATCH_MAX),
+            let rng = &mut self.client.rng;
+            let max = match rng.random_ratio(1, SMALL_ONE_IN) {
+                true => rng.random_range(1..=SMALL_BATCH_MAX),
                 false => BATCH_MAX,
             };
-            let lifetime = match dice.random_ratio(1, DROPPED_ONE_IN) {
-                true => DROPPED_WITHIN.mul_f64(dice.random_range(0.0..1.0)),
+            let lifetime = match rng.random_ratio(1, DROPPED_ONE_IN) {
+                true => DROPPED_WITHIN.mul_f64(rng.random_range(0.0..1.0)),
                 false => Duration::MAX,
             };
             let batch = self.next(max, lifetime).await?;
@@ -102,10 +102,10 @@ impl Member {
         self.client
             .record(Kind::Invoke, DELIVER, Entry { value, ..entry.clone() });
         let wanted = json!({ "max": max, "wait_ms": WAIT.as_millis() as u64 });
-        let asking =
+        let request =
             self.client
                 .send_until_decided(node, Call::post(format!("{PATH}/next"), &wanted), WAIT, ATTEMPT_TIMEOUT);
-        let reply = tokio::time::timeout(lifetime, asking).await;
+        let reply = tokio::time::timeout(lifetime, request).await;
         match reply.unwrap_or_else(|_| Ok(Reply::Unknown("the member died".to_owned())))? {
             Reply::Decided(answer) => {
                 let batch = items(&answer).with_context(|| format!("next is answered with {answer}"))?;

@@ -23,24 +23,24 @@ const CANCEL_AFTER: Duration = Duration::from_millis(600);
 
 pub(super) struct Contender {
     pub(super) client: Client,
-    pub(super) manners: LockParams,
+    pub(super) params: LockParams,
     pub(super) fence: Arc<Fence>,
 }
 
 impl Contender {
     pub(super) async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
-            let number = self.client.rng.random_range(0..self.manners.locks);
-            let lock = lock(&self.manners, number);
+            let number = self.client.rng.random_range(0..self.params.locks);
+            let lock = lock(&self.params, number);
             let asked = Acquire {
                 owner: self.client.unique_name(),
-                ttl_ms: *self.client.pick(self.manners.ttls_ms),
-                wait_ms: *self.client.pick(self.manners.waits_ms),
+                ttl_ms: *self.client.pick(self.params.ttls_ms),
+                wait_ms: *self.client.pick(self.params.waits_ms),
             };
             if let Some(granted) = self.acquire(&lock, &asked).await? {
                 let hold = Hold {
                     client: &mut self.client,
-                    manners: self.manners,
+                    params: self.params,
                     fence: &self.fence,
                     lock: &lock,
                     token: granted.token,
@@ -109,10 +109,10 @@ impl Contender {
 }
 
 /// Reads the state of random locks until the run stops.
-pub(super) async fn observe(mut client: Client, manners: LockParams) -> Result<()> {
+pub(super) async fn observe(mut client: Client, params: LockParams) -> Result<()> {
     while !client.is_stopping() {
-        let number = client.rng.random_range(0..manners.locks);
-        let (lock, node) = (lock(&manners, number), client.node());
+        let number = client.rng.random_range(0..params.locks);
+        let (lock, node) = (lock(&params, number), client.node());
         let entry = Entry {
             key: Some(lock.clone()),
             node: Some(node),

@@ -25,7 +25,7 @@ const LONG_PAUSE: f64 = 1.6;
 
 pub(super) struct Hold<'a> {
     pub(super) client: &'a mut Client,
-    pub(super) manners: LockParams,
+    pub(super) params: LockParams,
     pub(super) fence: &'a Fence,
     pub(super) lock: &'a str,
     pub(super) token: u64,
@@ -106,7 +106,7 @@ impl Hold<'_> {
 
     /// Reads the counter, and sets it to one more.
     async fn add(&mut self) -> Result<Next> {
-        let (node, token, is_fenced) = (self.client.node(), self.token, self.manners.is_fenced);
+        let (node, token, is_fenced) = (self.client.node(), self.token, self.params.is_fenced);
         let counter = counter(self.lock);
         let lock = self.lock.to_owned();
         let entry = self.entry(&counter, node);
@@ -122,7 +122,7 @@ impl Hold<'_> {
             }
         };
         let from = counter_value(&read)?;
-        if self.client.rng.random_bool(self.manners.long_pause_probability) {
+        if self.client.rng.random_bool(self.params.long_pause_probability) {
             tokio::time::sleep(self.ttl.mul_f64(LONG_PAUSE)).await;
         }
         let body = json!({ "display_name": (from + 1).to_string() });

@@ -129,8 +129,8 @@ impl Workload for UnfencedLocks {
     }
 }
 
-fn lock(manners: &LockParams, number: u64) -> String {
-    format!("{}-{number}", manners.name)
+fn lock(params: &LockParams, number: u64) -> String {
+    format!("{}-{number}", params.name)
 }
 
 /// Returns the name of the counter that the lock protects.
@@ -156,9 +156,9 @@ fn counter_value(answer: &Response) -> Result<u64> {
         .with_context(|| format!("the counter is not a number: {answer}"))
 }
 
-async fn prepare(manners: LockParams, stage: &Arc<RunContext>) -> Result<()> {
-    let mut client = Client::new(stage, &format!("{}-begin", manners.name), 0);
-    for lock in (0..manners.locks).map(|number| lock(&manners, number)) {
+async fn prepare(params: LockParams, stage: &Arc<RunContext>) -> Result<()> {
+    let mut client = Client::new(stage, &format!("{}-begin", params.name), 0);
+    for lock in (0..params.locks).map(|number| lock(&params, number)) {
         let (node, key) = (client.node(), format!("begin-{lock}"));
         let call = Call::post("/v1/users", &json!({ "user": counter(&lock), "display_name": "0" }));
         retry_until_status(stage, node, call.key(&key), 201).await?;
@@ -166,30 +166,30 @@ async fn prepare(manners: LockParams, stage: &Arc<RunContext>) -> Result<()> {
     Ok(())
 }
 
-fn clients(manners: LockParams, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
+fn clients(params: LockParams, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
     let fence = Arc::new(Fence::default());
     let mut clients: Vec<BoxFuture<'static, Result<()>>> = Vec::new();
-    for number in 0..manners.contenders {
-        let client = Client::new(stage, manners.name, number);
+    for number in 0..params.contenders {
+        let client = Client::new(stage, params.name, number);
         let contender = Contender {
             client,
-            manners,
+            params,
             fence: fence.clone(),
         };
         clients.push(Box::pin(contender.work()));
     }
-    if manners.is_fenced {
+    if params.is_fenced {
         let onlooker = Client::new(stage, "onlooker", 0);
-        clients.push(Box::pin(contender::observe(onlooker, manners)));
+        clients.push(Box::pin(contender::observe(onlooker, params)));
     }
     clients
 }
 
 /// Checks that each lock can be acquired after the faults, and reads each counter's final value.
-async fn drain(manners: LockParams, stage: &Arc<RunContext>) -> Result<()> {
-    for number in 0..manners.locks {
-        let lock = lock(&manners, number);
-        let mut client = Client::new(stage, &format!("{}-end", manners.name), number);
+async fn drain(params: LockParams, stage: &Arc<RunContext>) -> Result<()> {
+    for number in 0..params.locks {
+        let lock = lock(&params, number);
+        let mut client = Client::new(stage, &format!("{}-end", params.name), number);
         let node = client.node();
         let entry = |key: &str| Entry {
             key: Some(key.to_owned()),

@@ -85,7 +85,7 @@ impl DeadInstance {
     /// plus one second after `since`.
     async fn wait_gone(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
         let wait_gone_from = async |node: u64| {
-            let (name, patience) = (&self.name, Deadline::new("the dead instance expires", WAIT_LIMIT));
+            let (name, deadline) = (&self.name, Deadline::new("the dead instance expires", WAIT_LIMIT));
             loop {
                 let asked = since.elapsed();
                 let answer = cluster.expect(node, local(&self.position), 200).await?;
@@ -101,7 +101,7 @@ impl DeadInstance {
                     asked <= DYING_TTL + LATE_MAX,
                     "node {node} shows {name} after {asked:?}"
                 );
-                patience.wait_or_fail(answer).await?;
+                deadline.wait_or_fail(answer).await?;
             }
         };
         let lived = try_join_all(nodes.iter().copied().map(wait_gone_from)).await?;

@@ -25,7 +25,7 @@ const LONG: Duration = Duration::from_secs(90);
 
 struct Waiter {
     cluster: Arc<Cluster>,
-    place: usize,
+    position: usize,
     node: u64,
     is_shared: bool,
     /// Waiters that get the lock together in shared mode meet at this barrier while they hold it.
@@ -36,7 +36,7 @@ struct Waiter {
 
 #[derive(Debug)]
 struct Hold {
-    place: usize,
+    position: usize,
     token: u64,
     granted: Instant,
     /// The time just before the release was sent.
@@ -59,23 +59,23 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
     for (turn, modes) in shared.chunk_by(|one, next| *one && *next).enumerate() {
         let together = Arc::new(Barrier::new(modes.len()));
         for is_shared in modes {
-            let place = turn_of.len();
+            let position = turn_of.len();
             turn_of.push(turn);
             let waiter = Waiter {
                 cluster: cluster.clone(),
-                place,
-                node: others[place % others.len()],
+                position,
+                node: others[position % others.len()],
                 is_shared: *is_shared,
                 together: together.clone(),
-                kills: (place == WAITERS / 2).then_some(leader),
+                kills: (position == WAITERS / 2).then_some(leader),
             };
             waiters.spawn(Box::pin(waiter.take_turn()));
             // Poll without sleeping, because this wait happens 200 times.
             let begun = Instant::now();
-            while read_lock(&cluster, leader).await["waiters"] != place + 1 {
+            while read_lock(&cluster, leader).await["waiters"] != position + 1 {
                 assert!(
                     begun.elapsed() < WAIT_LIMIT,
-                    "{place} does not wait: {:?}",
+                    "{position} does not wait: {:?}",
                     waiters.try_join_next()
                 );
             }
@@ -93,10 +93,10 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
     }
     assert!(!cluster.node(leader).process().is_running());
 
-    holds.sort_by_key(|hold| hold.place);
-    for (place, hold) in holds.iter().enumerate() {
-        for earlier in &holds[..place] {
-            let is_apart = turn_of[earlier.place] == turn_of[place] || earlier.released <= hold.granted;
+    holds.sort_by_key(|hold| hold.position);
+    for (position, hold) in holds.iter().enumerate() {
+        for earlier in &holds[..position] {
+            let is_apart = turn_of[earlier.position] == turn_of[position] || earlier.released <= hold.granted;
             assert!(earlier.token < hold.token && is_apart, "{hold:?} after {earlier:?}");
         }
     }
@@ -117,13 +117,13 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
 
 impl Waiter {
     async fn take_turn(self) -> Result<Hold> {
-        let (cluster, node, place) = (&self.cluster, self.node, self.place);
-        let name = format!("waiter-{place}");
+        let (cluster, node, position) = (&self.cluster, self.node, self.position);
+        let name = format!("waiter-{position}");
         let token = token_of(&settle(cluster, node, acquire(&name, self.is_shared), 200).await?)?;
         let granted = Instant::now();
-        let write = Call::post(messages("served"), &json!({ "text": place.to_string() }));
+        let write = Call::post(messages("served"), &json!({ "text": position.to_string() }));
         let write = write.header("If-Lock", format!("door;token={token}"));
-        settle(cluster, node, write.key(&format!("write-{place}")), 201).await?;
+        settle(cluster, node, write.key(&format!("write-{position}")), 201).await?;
         self.together.wait().await;
         let released = Instant::now();
         let kill = async {
@@ -134,7 +134,7 @@ impl Waiter {
         };
         tokio::try_join!(settle(cluster, node, release(token), 204), kill)?;
         Ok(Hold {
-            place,
+            position,
             token,
             granted,
             released,
@@ -169,13 +169,13 @@ async fn read_lock(cluster: &Cluster, node: u64) -> Value {
 
 /// Retries a call while there is no leader. The call must have an idempotency key.
 async fn settle(cluster: &Cluster, node: u64, call: Call, status: u16) -> Result<Response> {
-    let patience = Deadline::new("the request is decided", WAIT_LIMIT);
+    let deadline = Deadline::new("the request is decided", WAIT_LIMIT);
     loop {
         let answer = cluster.send(node, call.clone()).await?;
         if !matches!(answer.status, 503 | 504) {
             ensure!(answer.status == status, "{} {}: {answer}", call.method, call.path);
             return Ok(answer);
         }
-        patience.wait_or_fail(answer).await?;
+        deadline.wait_or_fail(answer).await?;
     }
 }

@@ -265,14 +265,14 @@ async fn waiters_are_served_in_order_after_a_failover() {
         .unwrap();
     let mut token = held.json().unwrap()["token"].as_u64().unwrap();
     let mut waiting = Vec::new();
-    for place in 0..6usize {
-        let (node, at) = (others[place % others.len()], cluster.clone());
-        let body = ask(&format!("waiter {place}"), 60_000);
+    for index in 0..6usize {
+        let (node, at) = (others[index % others.len()], cluster.clone());
+        let body = ask(&format!("waiter {index}"), 60_000);
         waiting.push(tokio::spawn(Box::pin(async move {
             let call = Call::put(LOCK, &body).timeout(Duration::from_secs(60));
             at.expect(node, call, 200).await
         })));
-        wait_queue(&cluster, others[1], place + 1).await;
+        wait_queue(&cluster, others[1], index + 1).await;
     }
     // A client that does not wait gets the holder and the queue in the refusal.
     let refused = cluster
@@ -286,8 +286,8 @@ async fn waiters_are_served_in_order_after_a_failover() {
 
     cluster.kill(leader).await.unwrap();
     cluster.leader_after(leader).await.unwrap();
-    for (place, waiter) in waiting.into_iter().enumerate() {
-        let release = Call::new(Method::DELETE, format!("{LOCK}?token={token}")).key(&format!("release-{place}"));
+    for (index, waiter) in waiting.into_iter().enumerate() {
+        let release = Call::new(Method::DELETE, format!("{LOCK}?token={token}")).key(&format!("release-{index}"));
         let released = async || cluster.expect(others[0], release.clone(), 204).await;
         eventually("the lock is given back", WAIT_LIMIT, released)
             .await
@@ -298,7 +298,7 @@ async fn waiters_are_served_in_order_after_a_failover() {
             .unwrap()
             .unwrap();
         let granted = granted.json().unwrap();
-        assert_eq!(granted["owner"], json!(format!("waiter {place}")), "{granted}");
+        assert_eq!(granted["owner"], json!(format!("waiter {index}")), "{granted}");
         let next = granted["token"].as_u64().unwrap();
         assert!(next > token, "{next} after {token}");
         token = next;

@@ -196,7 +196,7 @@ async fn judge(cluster: &Cluster, delivered: &[Event], written: &Changes) {
         .collect();
     assert_eq!(seqs, (1..=KEYED).map(|seq| ("message", Some(seq))).collect::<Vec<_>>());
 
-    let told: Vec<_> = moved
+    let reported: Vec<_> = moved
         .iter()
         .map(|event| {
             (
@@ -212,8 +212,11 @@ async fn judge(cluster: &Cluster, delivered: &[Event], written: &Changes) {
         .iter()
         .map(|(name, seq, rev)| (*name, *seq, rev.or_else(|| rev_of(*seq))))
         .collect();
-    assert_eq!(told, expected);
-    assert!(told.iter().any(|(name, ..)| *name == "redact"), "some were redacted");
+    assert_eq!(reported, expected);
+    assert!(
+        reported.iter().any(|(name, ..)| *name == "redact"),
+        "some were redacted"
+    );
 
     // An edit event carries its own text or a later one. It has no text if the message was redacted before delivery.
     let mut texts: BTreeMap<u64, Value> = sent

@@ -43,7 +43,7 @@ async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
             .cloned(),
     ) {
         let scanned = lines.iter().filter(|(_, words)| words.contains(&word));
-        let scanned: BTreeSet<MessageRef> = scanned.map(|(place, _)| place.clone()).collect();
+        let scanned: BTreeSet<MessageRef> = scanned.map(|(position, _)| position.clone()).collect();
         assert_eq!(found(&cluster, 1, &word.to_uppercase()).await, scanned, "{word}");
     }
 }
@@ -106,7 +106,7 @@ async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
         cluster.restart(id).unwrap();
         cluster.wait_ready(&[id]).await.unwrap();
         assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"), "{mishap}");
-        let told = eventually(
+        let reported = eventually(
             "the metric and the log show the index's state",
             WAIT_LIMIT,
             async || {
@@ -120,7 +120,7 @@ async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
                 Ok(())
             },
         );
-        told.await.unwrap();
+        reported.await.unwrap();
     }
     assert_eq!(found(&cluster, leader, "龙井").await, scan(&lines, "龙井"));
     cluster.verify().await.unwrap();
@@ -177,7 +177,7 @@ async fn begin(nodes: u64, args: &[&str]) -> Cluster {
 
 /// Returns the results of all pages. Retries each page until the node marks it complete.
 async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<MessageRef> {
-    let (mut places, mut cursor) = (BTreeSet::new(), String::new());
+    let (mut positions, mut cursor) = (BTreeSet::new(), String::new());
     loop {
         let path = format!("/v1/search?q={}&limit=500{cursor}", encoded(word));
         let page = eventually("the answer is complete", WAIT_LIMIT, async || {
@@ -188,13 +188,13 @@ async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<MessageRef> {
         for result in page["results"].as_array().unwrap() {
             let (room, seq) = (result["room"].as_str(), result["message"]["seq"].as_u64());
             assert!(
-                places.insert((room.unwrap().to_owned(), seq.unwrap())),
+                positions.insert((room.unwrap().to_owned(), seq.unwrap())),
                 "twice: {result}"
             );
         }
         match page["next_cursor"].as_str() {
             Some(next) => cursor = format!("&cursor={next}"),
-            None => return places,
+            None => return positions,
         }
     }
 }

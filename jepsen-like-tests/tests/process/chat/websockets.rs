@@ -43,18 +43,18 @@ struct Seen {
 impl Client {
     async fn run(self) -> Result<Seen> {
         let mut seen = Seen::default();
-        let mut patience = Deadline::new("a socket opens", WAIT_LIMIT);
+        let mut deadline = Deadline::new("a socket opens", WAIT_LIMIT);
         let mut left: BTreeSet<usize> = (0..MESSAGES).collect();
         while !left.is_empty() {
             let node = self.nodes[seen.connections % self.nodes.len()];
             seen.connections += 1;
             match open(&self.cluster, node).await {
                 Ok(stream) => {
-                    patience = Deadline::new("a socket opens", WAIT_LIMIT);
+                    deadline = Deadline::new("a socket opens", WAIT_LIMIT);
                     self.send_remaining(stream, &mut left, &mut seen).await?;
                 }
                 // Skip a dead node.
-                Err(error) => patience.wait_or_fail(error).await?,
+                Err(error) => deadline.wait_or_fail(error).await?,
             }
         }
         Ok(seen)

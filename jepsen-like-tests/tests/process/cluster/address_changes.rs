@@ -19,11 +19,11 @@ async fn addresses(cluster: &Cluster, url: &str) -> Result<BTreeMap<u64, (String
         .map_err(|error| error.to_string())?;
     let nodes = listed["nodes"].as_array().ok_or_else(|| listed.to_string())?;
     let text = |node: &Value, field: &str| node[field].as_str().unwrap_or_default().to_owned();
-    let place = |node: &Value| {
-        let place = (text(node, "client_url"), text(node, "peer_addr"));
-        (node["id"].as_u64().unwrap_or_default(), place)
+    let addresses = |node: &Value| {
+        let addresses = (text(node, "client_url"), text(node, "peer_addr"));
+        (node["id"].as_u64().unwrap_or_default(), addresses)
     };
-    Ok(nodes.iter().map(place).collect())
+    Ok(nodes.iter().map(addresses).collect())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -68,7 +68,7 @@ async fn nodes_that_swapped_addresses_are_found_again() {
     for url in &urls {
         eventually("the cluster knows where its nodes are", WAIT_LIMIT, async || {
             let found = addresses(&cluster, url).await?;
-            match now.iter().all(|(id, place)| found.get(id) == Some(*place)) {
+            match now.iter().all(|(id, expected)| found.get(id) == Some(*expected)) {
                 true => Ok(()),
                 false => Err(format!("{found:?}")),
             }

@@ -52,14 +52,14 @@ async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
 async fn assert_wiped_node_is_refused(cluster: &Cluster, wiped: u64) {
     let log = || cluster.node(wiped).process().log_tail(256 << 10);
     eventually("the wiped node says that it is refused", WAIT_LIMIT, async || {
-        let told = log();
+        let logged = log();
         let own = format!("node {wiped} has store");
         let others = format!("knows node {wiped} with store");
         // The node learns of the mismatch either when it dials a peer or when a peer dials it.
-        if told.contains(&others) || (told.contains(&own) && told.contains("wiped or swapped")) {
+        if logged.contains(&others) || (logged.contains(&own) && logged.contains("wiped or swapped")) {
             Ok(())
         } else {
-            Err(told)
+            Err(logged)
         }
     })
     .await

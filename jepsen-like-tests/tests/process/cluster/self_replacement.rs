@@ -98,8 +98,8 @@ async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_res
     let cluster = options.start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
-    let place = cluster.folder().join("backups");
-    quorate(&cluster, &["backup", "create", path_str(&place)], 0).await;
+    let destination = cluster.folder().join("backups");
+    quorate(&cluster, &["backup", "create", path_str(&destination)], 0).await;
 
     // The operator forgets to wipe node 3, so node 2 learns from it that its id is taken.
     lose_disk(&cluster, 1).await;
@@ -118,7 +118,7 @@ async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_res
     let restore = [
         "backup",
         "restore",
-        path_str(&place),
+        path_str(&destination),
         "--data-dir",
         path_str(first.data()),
     ];

@@ -59,24 +59,24 @@ async fn assert_held_back_by(cluster: &Cluster, older: &[u64]) {
         "id": 9, "client_url": "http://127.9.9.9:9001", "peer_addr": "127.9.9.9:9002", "replaces": 2,
     });
     // Retry while a node is slow to respond, because the refusal then does not name its build.
-    let told = eventually("every node says what it supports", WAIT_LIMIT, async || {
+    let supported = eventually("every node says what it supports", WAIT_LIMIT, async || {
         let refused = cluster.send(1, Call::post("/v1/cluster/nodes", &body)).await;
-        let told = refused.map_err(|error| error.to_string())?.to_string();
-        if told.contains("does not answer") {
-            Err(told)
+        let supported = refused.map_err(|error| error.to_string())?.to_string();
+        if supported.contains("does not answer") {
+            Err(supported)
         } else {
-            Ok(told)
+            Ok(supported)
         }
     });
-    let told = told.await.unwrap();
-    assert!(told.contains("409"), "{told}");
+    let supported = supported.await.unwrap();
+    assert!(supported.contains("409"), "{supported}");
     assert!(
-        told.contains("needs cluster version 2, and the cluster is at version 1"),
-        "{told}"
+        supported.contains("needs cluster version 2, and the cluster is at version 1"),
+        "{supported}"
     );
     for id in cluster.ids() {
-        let named = told.contains(&format!("node {id} (its build supports 1 to 1)"));
-        assert_eq!(named, older.contains(&id), "node {id}: {told}");
+        let named = supported.contains(&format!("node {id} (its build supports 1 to 1)"));
+        assert_eq!(named, older.contains(&id), "node {id}: {supported}");
     }
 }
 
@@ -133,9 +133,9 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     let process = node.process();
     let ended = process.wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(!ended.success(), "{ended}");
-    let told = process.log_tail(4 << 10);
+    let log = process.log_tail(4 << 10);
     let why = format!("the cluster is at version {CLUSTER_VERSION}, but this build supports 1 to 1: use a newer build");
-    assert!(told.contains(&why), "{told}");
+    assert!(log.contains(&why), "{log}");
     chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
 
     build.newer();

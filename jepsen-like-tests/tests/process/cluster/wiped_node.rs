@@ -22,7 +22,7 @@ async fn a_wiped_node_is_refused_and_does_not_count() {
     cluster.kill(wiped).await.unwrap();
     cluster.wipe(wiped).unwrap();
     cluster.restart(wiped).unwrap();
-    let told = eventually("the wiped node says that it is refused", WAIT_LIMIT, async || {
+    let logged = eventually("the wiped node says that it is refused", WAIT_LIMIT, async || {
         let log = cluster.node(wiped).process().log_tail(64 << 10);
         if let Some(status) = cluster.node(wiped).process().ended() {
             assert!(!status.success(), "the node must exit with an error: {status}");
@@ -41,7 +41,7 @@ async fn a_wiped_node_is_refused_and_does_not_count() {
     .await
     .unwrap();
     // The log must tell the operator that the cause is the store id.
-    assert!(told.to_lowercase().contains("store"), "{told}");
+    assert!(logged.to_lowercase().contains("store"), "{logged}");
     cluster.wait_writable(leader, "hall").await.unwrap();
 
     // With the other follower gone, only the wiped one is left: no majority, so nothing commits.

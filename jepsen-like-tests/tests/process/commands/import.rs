@@ -173,13 +173,13 @@ async fn assert_room_is_the_log(cluster: &Cluster, log: &Log) {
         for message in page {
             let line = &log.lines[seen];
             seen += 1;
-            let place = format!("{}, line {}", log.path.display(), seen - 1);
-            assert_eq!(message["seq"].as_u64(), Some(seen as u64), "{place}");
-            assert_eq!(message["kind"], line.kind, "{place}");
-            assert_eq!(message["sender"], line.sender, "{place}");
-            assert_eq!(message["text"], line.text, "{place}");
+            let location = format!("{}, line {}", log.path.display(), seen - 1);
+            assert_eq!(message["seq"].as_u64(), Some(seen as u64), "{location}");
+            assert_eq!(message["kind"], line.kind, "{location}");
+            assert_eq!(message["sender"], line.sender, "{location}");
+            assert_eq!(message["text"], line.text, "{location}");
             if let Some(minutes) = minutes[seen - 1] {
-                assert_time(message, log, minutes, &place);
+                assert_time(message, log, minutes, &location);
             }
         }
     }
@@ -188,7 +188,7 @@ async fn assert_room_is_the_log(cluster: &Cluster, log: &Log) {
 
 /// Checks that the message was sent `minutes` after the start of the day in the log's file name.
 #[track_caller]
-fn assert_time(message: &Value, log: &Log, minutes: u32, place: &str) {
+fn assert_time(message: &Value, log: &Log, minutes: u32, location: &str) {
     let name = log.path.file_name().unwrap().to_str().unwrap();
     let day: jiff::civil::Date = name[..10].parse().unwrap();
     let minute = day.at(0, 0, 0, 0) + i64::from(minutes).minutes();
@@ -196,6 +196,6 @@ fn assert_time(message: &Value, log: &Log, minutes: u32, place: &str) {
     let sent_at = message["sent_at"].as_str().unwrap();
     assert!(
         sent_at.starts_with(&expected) && sent_at.ends_with('Z'),
-        "{place}: {sent_at} is not {expected}"
+        "{location}: {sent_at} is not {expected}"
     );
 }

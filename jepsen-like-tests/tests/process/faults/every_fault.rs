@@ -98,11 +98,11 @@ async fn one_after_the_other(cluster: Arc<Cluster>) {
     let nodes = cluster.ids().len();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     for fault in permitted(&cluster) {
-        let patience = Deadline::new(fault.kind(), POSSIBLE_WITHIN);
+        let deadline = Deadline::new(fault.kind(), POSSIBLE_WITHIN);
         let begun = loop {
             match fault.begin(&cluster, &mut rng).await {
                 Ok(Some(begun)) => break begun,
-                Ok(None) => patience.wait_or_fail("it is never possible").await.unwrap(),
+                Ok(None) => deadline.wait_or_fail("it is never possible").await.unwrap(),
                 Err(error) => panic!("{}: {error:#}", fault.kind()),
             }
         };
@@ -121,7 +121,7 @@ async fn overlapping(cluster: Arc<Cluster>) {
     let nodes = cluster.ids().len();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     let all = permitted(&cluster);
-    let patience = Deadline::new("faults overlap", OVERLAPPING_WITHIN);
+    let deadline = Deadline::new("faults overlap", OVERLAPPING_WITHIN);
     let mut on = tokio::task::JoinSet::new();
     let mut made = 0;
     while made < OVERLAPPING {
@@ -132,7 +132,7 @@ async fn overlapping(cluster: Arc<Cluster>) {
         let fault = all.choose(&mut rng).unwrap();
         let Some(begun) = fault.begin(&cluster, &mut rng).await.unwrap() else {
             let reason = format!("{made} of {OVERLAPPING} were made, and not {} now", fault.kind());
-            patience.wait_or_fail(reason).await.unwrap();
+            deadline.wait_or_fail(reason).await.unwrap();
             continue;
         };
         made += 1;

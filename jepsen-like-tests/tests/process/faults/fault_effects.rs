@@ -75,11 +75,11 @@ async fn a_slow_network_is_slow(cluster: &Cluster) {
     let leader = cluster.leader().await.unwrap();
     let delay = Duration::from_millis(60);
     for other in cluster.others(leader) {
-        let weather = Impairment {
+        let impairment = Impairment {
             delay: delay..delay,
             ..Impairment::default()
         };
-        cluster.network().set_link_quality(leader, other, weather);
+        cluster.network().set_link_quality(leader, other, impairment);
     }
     // A commit needs a follower to receive the entry, so it takes at least the delay.
     let room = cluster.create_room(leader, "slow").await.unwrap();
@@ -132,7 +132,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
     let leader = cluster.leader().await.unwrap();
     cluster.fill_disk(leader, 64 << 20).unwrap();
     let write = || Call::post(messages("hall"), &json!({ "text": "no room" }));
-    let patience = Deadline::new("writes are refused", WAIT_LIMIT);
+    let deadline = Deadline::new("writes are refused", WAIT_LIMIT);
     // Write only after the metric shows the low disk. An earlier write could succeed, and the checker does not expect
     // this message in the room.
     while !cluster
@@ -140,7 +140,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
         .await
         .is_ok_and(|low| low == 1.0)
     {
-        patience.wait_or_fail("the disk is not low yet").await.unwrap();
+        deadline.wait_or_fail("the disk is not low yet").await.unwrap();
     }
     let refused = cluster.send(leader, write()).await.unwrap();
     assert_eq!(
@@ -154,7 +154,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
         .await
         .is_ok_and(|low| low == 0.0)
     {
-        patience.wait_or_fail("the disk is still low").await.unwrap();
+        deadline.wait_or_fail("the disk is still low").await.unwrap();
     }
 }
 

@@ -69,7 +69,7 @@ async fn kill_a_run() {
         .unwrap();
     let mut run = Run(run);
     let output = run.0.stdout.take().unwrap();
-    let (sender, told) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     // This thread reads the run's output and ends when the run exits.
     std::thread::spawn(move || {
         let mut lines = BufReader::new(output).lines().map_while(Result::ok);
@@ -78,13 +78,13 @@ async fn kill_a_run() {
         // Drain the output, because a skipped run continues to its end and would fail on a closed pipe.
         lines.for_each(drop);
     });
-    let told = told
+    let first_line = receiver
         .recv_timeout(UP_WITHIN)
         .expect("the run prints its first line in time");
-    let Some(made) = told.as_deref().and_then(|told| told.strip_prefix(UP)) else {
+    let Some(made) = first_line.as_deref().and_then(|line| line.strip_prefix(UP)) else {
         let status = run.0.wait().unwrap();
         assert!(status.success(), "the run failed: {status}");
-        return println!("{}", told.unwrap_or_default());
+        return println!("{}", first_line.unwrap_or_default());
     };
     let left: Vec<PathBuf> = made.split(' ').map(path_while_in_use).collect();
     assert!(left.iter().all(|path| path.exists()), "{left:?}");

@@ -280,12 +280,12 @@ async fn a_violation_or_a_broken_contract_fails_a_run_that_was_stopped_early() {
     let (outcome, ()) = tokio::join!(running, stopping);
     let outcome = outcome.unwrap();
     assert_eq!(outcome.conclusion, Conclusion::Failed);
-    let told = outcome.failures.join("\n");
+    let failures = outcome.failures.join("\n");
     assert!(
-        told.contains("a client of doomed: an answer that breaks the contract"),
-        "{told}"
+        failures.contains("a client of doomed: an answer that breaks the contract"),
+        "{failures}"
     );
-    assert!(told.contains("finds found 1 violations"), "{told}");
+    assert!(failures.contains("finds found 1 violations"), "{failures}");
     let html = std::fs::read_to_string(folder.path().join("report.html")).unwrap();
     assert!(
         html.contains("something &lt;b&gt; is wrong (event <a href=\"#event-1\">1</a>)"),

@@ -215,9 +215,9 @@ async fn feeds_match_the_rooms_while_leaders_die() {
     // delivered a second time, or a count of messages in the feed may account for it.
     run.assert_found(&[&FeedChecker], |events| {
         let is_message = |event: &Value| event["event"] == "message";
-        let told = done(events, feeds::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
-        for events in told {
-            let mut messages = (0..events.len()).filter(|place| is_message(&events[*place]));
+        let delivered = done(events, feeds::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
+        for events in delivered {
+            let mut messages = (0..events.len()).filter(|index| is_message(&events[*index]));
             if let Some(second) = messages.nth(1)
                 && messages.next().is_some()
             {

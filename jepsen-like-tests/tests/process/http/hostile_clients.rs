@@ -66,9 +66,9 @@ async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) 
 
     let (mut served, mut taken) = (0, 0);
     let normal = async {
-        let mut turns = tokio::time::interval(PAUSE);
+        let mut ticks = tokio::time::interval(PAUSE);
         loop {
-            turns.tick().await;
+            ticks.tick().await;
             let text = json!({ "text": format!("message {served}") });
             cluster
                 .expect(node, Call::post(messages("hall"), &text), 201)

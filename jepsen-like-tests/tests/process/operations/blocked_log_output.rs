@@ -43,8 +43,8 @@ async fn a_leader_keeps_serving_while_its_log_is_not_read() {
     let mut lines = Vec::new();
     eventually("the gap is reported", WAIT_LIMIT, async || {
         read_available(&mut pipe, &mut lines);
-        let told = String::from_utf8_lossy(&lines).contains("log lines were dropped");
-        ensure!(told, "{} bytes do not say so", lines.len());
+        let reported = String::from_utf8_lossy(&lines).contains("log lines were dropped");
+        ensure!(reported, "{} bytes do not say so", lines.len());
         Ok(())
     })
     .await

@@ -27,7 +27,7 @@ async fn commands_end_at_sigterm_as_process_one() {
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     crate::storage::backup::quorate(&cluster, &["send", "hall", "hello"], 0).await;
-    let (plain, endpoints, place) = (cluster.cli(&[]), cluster.endpoints(), cluster.folder().join("backups"));
+    let (plain, endpoints, destination) = (cluster.cli(&[]), cluster.endpoints(), cluster.folder().join("backups"));
     let program = [
         plain.as_std().get_program().to_str().unwrap(),
         "--endpoints",
@@ -37,7 +37,7 @@ async fn commands_end_at_sigterm_as_process_one() {
     let wrong = cli::run(unshare(&[&program[..], &["frobnicate"]].concat()), WAIT_LIMIT).await;
     assert_eq!(wrong.unwrap().code, Some(2));
     for args in [
-        &["backup", "create", path_str(&place), "--every", "1h"][..],
+        &["backup", "create", path_str(&destination), "--every", "1h"][..],
         &["tail", "hall", "--last", "1"],
     ] {
         let mut child = unshare(&[&program, args].concat()).spawn().unwrap();

@@ -13,7 +13,7 @@ pub(super) fn lost(said: &Value, now: &Value, at: &str) -> Option<String> {
         }),
         (Value::Array(said), Value::Array(now)) if said.len() == now.len() => {
             let mut pairs = said.iter().zip(now).enumerate();
-            pairs.find_map(|(place, (said, now))| lost(said, now, &format!("{at}/{place}")))
+            pairs.find_map(|(index, (said, now))| lost(said, now, &format!("{at}/{index}")))
         }
         _ => (said != now).then(|| format!("{at}: was {said}, is {now}")),
     }

@@ -126,21 +126,25 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
         .unwrap();
     let acknowledged = chat.acknowledged();
 
-    let place = old.folder().join("backups");
+    let destination = old.folder().join("backups");
     let key = old.folder().join("key");
     std::fs::write(&key, format!("{}\r\n", "5a".repeat(32))).unwrap();
     let with_key = ["--key-file", path_str(&key)];
-    let create = [&["backup", "create", path_str(&place), "--keep", "1"][..], &with_key].concat();
+    let create = [
+        &["backup", "create", path_str(&destination), "--keep", "1"][..],
+        &with_key,
+    ]
+    .concat();
     quorate(&old, &create, 0).await;
     load.stop().await.unwrap();
     quorate(&old, &create, 0).await;
-    let listed = quorate(&old, &["backup", "list", path_str(&place), "--output", "json"], 0).await;
+    let listed = quorate(&old, &["backup", "list", path_str(&destination), "--output", "json"], 0).await;
     let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
     assert_eq!(listed["backups"].as_array().unwrap().len(), 1, "{listed}");
-    let backup = place.join(listed["backups"][0]["backup"].as_str().unwrap());
+    let backup = destination.join(listed["backups"][0]["backup"].as_str().unwrap());
 
     // `verify` detects a flipped bit in any file, and a wrong key.
-    let verify = [&["backup", "verify", path_str(&place)][..], &with_key].concat();
+    let verify = [&["backup", "verify", path_str(&destination)][..], &with_key].concat();
     quorate(&old, &verify, 0).await;
     let files = std::fs::read_dir(&backup).unwrap().map(|file| file.unwrap().path());
     for file in files.collect::<Vec<_>>() {
@@ -153,7 +157,13 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
     std::fs::write(&other, "5b".repeat(32)).unwrap();
     let found = quorate(
         &old,
-        &["backup", "verify", path_str(&place), "--key-file", path_str(&other)],
+        &[
+            "backup",
+            "verify",
+            path_str(&destination),
+            "--key-file",
+            path_str(&other),
+        ],
         2,
     )
     .await;
@@ -162,7 +172,7 @@ async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
     // Restore one room into the running cluster.
     let room = Call::new(reqwest::Method::DELETE, "/v1/rooms/tea");
     old.expect(1, room, 204).await.unwrap();
-    let restore = [&["backup", "restore", path_str(&place)][..], &with_key].concat();
+    let restore = [&["backup", "restore", path_str(&destination)][..], &with_key].concat();
     quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 0).await;
     assert_eq!(texts(&old, 3, "tea").await, said);
     quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 1).await;
@@ -265,23 +275,31 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let held = cluster.expect(1, Call::get("/v1/backup"), 200).await.unwrap();
-    let place = cluster.folder().join("backups");
+    let destination = cluster.folder().join("backups");
     let name = "quorate-20200101T000000Z";
-    let backup = place.join(name);
+    let backup = destination.join(name);
     std::fs::create_dir_all(&backup).unwrap();
     let unfinished = json!({ "held": held.json().unwrap(), "encryption": null });
     std::fs::write(backup.join("unfinished.json"), unfinished.to_string()).unwrap();
     let part = format!("piece-000001-{}.part", "5a".repeat(32));
     std::fs::write(backup.join(part), "half of it").unwrap();
 
-    let create = ["backup", "create", path_str(&place), "--keep", "1", "--output", "json"];
+    let create = [
+        "backup",
+        "create",
+        path_str(&destination),
+        "--keep",
+        "1",
+        "--output",
+        "json",
+    ];
     let made = quorate(&cluster, &[&create[..], &["--scheduled", "1h"]].concat(), 0).await;
     let made: Value = serde_json::from_str(&made.stdout).unwrap();
     assert_eq!(made["backup"], name, "the unfinished backup must be resumed");
-    quorate(&cluster, &["backup", "verify", path_str(&place)], 0).await;
+    quorate(&cluster, &["backup", "verify", path_str(&destination)], 0).await;
 
     // The node's metrics show the schedule, so that monitoring can detect a missed backup.
-    let every = format!("quorate_backup_every_seconds{{place=\"{}\"}}", path_str(&place));
+    let every = format!("quorate_backup_every_seconds{{place=\"{}\"}}", path_str(&destination));
     let shown = async |seconds: Option<f64>| {
         let shown = eventually("the node shows it", WAIT_LIMIT, async || {
             let shown = cluster.metric(1, &every).await.ok();
@@ -294,9 +312,9 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
         shown.await.unwrap();
     };
     shown(Some(3600.0)).await;
-    quorate(&cluster, &["backup", "unschedule", path_str(&place)], 0).await;
+    quorate(&cluster, &["backup", "unschedule", path_str(&destination)], 0).await;
     shown(None).await;
-    quorate(&cluster, &["backup", "unschedule", path_str(&place)], 1).await;
+    quorate(&cluster, &["backup", "unschedule", path_str(&destination)], 1).await;
 
     // If an old backup cannot be removed, the command fails, but the new backup is complete.
     std::fs::create_dir(backup.join("in the way")).unwrap();
@@ -305,7 +323,7 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
         made.stderr.contains("the new backup quorate-") && made.stderr.contains("is complete"),
         "{made:?}"
     );
-    quorate(&cluster, &["backup", "verify", path_str(&place)], 0).await;
+    quorate(&cluster, &["backup", "verify", path_str(&destination)], 0).await;
 }
 
 /// Standard output is closed, as after `| head -1` or when a log collector has exited.
@@ -314,20 +332,28 @@ async fn a_closed_stdout_does_not_abort_a_command() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "attic").await.unwrap();
-    let place = cluster.folder().join("backups");
+    let destination = cluster.folder().join("backups");
     let unread = |args: &[&str]| {
         let (_, writer) = std::io::pipe().unwrap();
         cluster.cli(args).stdout(writer).spawn().unwrap()
     };
-    let mut schedule = unread(&["backup", "create", path_str(&place), "--every", "1s"]);
+    let mut schedule = unread(&["backup", "create", path_str(&destination), "--every", "1s"]);
     let second = eventually("a second backup begins", WAIT_LIMIT, async || {
-        let backups = std::fs::read_dir(&place).into_iter().flatten().count();
+        let backups = std::fs::read_dir(&destination).into_iter().flatten().count();
         (backups > 1).then_some(()).ok_or(format!("{backups} backups"))
     });
     second.await.unwrap();
     schedule.kill().await.unwrap();
 
-    let restore = unread(&["backup", "restore", path_str(&place), "--room", "attic", "--to", "loft"]);
+    let restore = unread(&[
+        "backup",
+        "restore",
+        path_str(&destination),
+        "--room",
+        "attic",
+        "--to",
+        "loft",
+    ]);
     cli::finish(restore, RUN_TIMEOUT).await.unwrap();
     let loft = cluster.expect(1, Call::get("/v1/rooms/loft"), 200).await.unwrap();
     assert_eq!(loft.json().unwrap()["attributes"]["restoring_from"], Value::Null);
@@ -387,8 +413,13 @@ async fn a_restored_room_admits_only_its_original_members() {
         cluster.expect(1, hello, 201).await.unwrap();
     }
     let before = senders(&cluster, "den").await;
-    let place = cluster.folder().join("backups");
-    let made = quorate(&cluster, &["backup", "create", path_str(&place), "--output", "json"], 0).await;
+    let destination = cluster.folder().join("backups");
+    let made = quorate(
+        &cluster,
+        &["backup", "create", path_str(&destination), "--output", "json"],
+        0,
+    )
+    .await;
     let made: Value = serde_json::from_str(&made.stdout).unwrap();
 
     // Delete bob and create a different user with the same name.
@@ -397,7 +428,7 @@ async fn a_restored_room_admits_only_its_original_members() {
         cluster.expect(1, gone, 204).await.unwrap();
     }
     cluster.create_user(1, "bob").await.unwrap();
-    let restore = ["backup", "restore", path_str(&place), "--room", "den"];
+    let restore = ["backup", "restore", path_str(&destination), "--room", "den"];
     let restored = quorate(&cluster, &restore, 0).await;
     let left_out = "were deleted, so they were not added to den: bob";
     assert!(restored.stderr.contains(left_out), "{restored:?}");

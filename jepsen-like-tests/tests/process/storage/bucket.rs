@@ -229,7 +229,7 @@ async fn denied_access_to_the_bucket_is_explained() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let store = Store::start(cluster.folder().join("s3")).await;
-    for (name, value, place, code, said) in [
+    for (name, value, destination, code, said) in [
         (
             "AWS_SECRET_ACCESS_KEY",
             "another",
@@ -242,7 +242,7 @@ async fn denied_access_to_the_bucket_is_explained() {
         ("AWS_ACCESS_KEY_ID", "", DESTINATION, 2, "set AWS_ACCESS_KEY_ID"),
     ] {
         for verb in ["create", "list"] {
-            let mut command = store.command(&cluster, &["backup", verb, place]);
+            let mut command = store.command(&cluster, &["backup", verb, destination]);
             command.env(name, value);
             let output = cli::run(command, WAIT_LIMIT).await.unwrap();
             assert_eq!(output.code, Some(code), "{verb}: {output:?}");

@@ -224,11 +224,11 @@ impl Victim {
         .await
         .unwrap_or_else(|error| panic!("{kind}, {damage:?}: {error:#}"));
         // Hashing the state reads all of it, which finds any damage that the node has not noticed yet.
-        let told = match ready {
+        let output = match ready {
             true => self.reported_state_error().await,
             false => None,
         };
-        if ready && told.is_none() {
+        if ready && output.is_none() {
             self.fresh().await;
             return Outcome::Whole;
         }
@@ -240,7 +240,7 @@ impl Victim {
             !ended.is_some_and(|status| status.success()),
             "{kind}, {damage:?}: {ended:?}"
         );
-        let said = node.process().log_since(before) + &told.unwrap_or_default();
+        let said = node.process().log_since(before) + &output.unwrap_or_default();
         assert!(
             reports_damage(&said),
             "{kind}, {damage:?}: the damage is not reported: {said}"
@@ -375,20 +375,20 @@ fn find_in_log(dir: &Path, text: &str) -> (PathBuf, usize) {
     found.max().expect("the log holds what the node has confirmed")
 }
 
-fn apply(damage: Damage, place: &Path, offset: usize) {
+fn apply(damage: Damage, destination: &Path, offset: usize) {
     match damage {
         Damage::Flip => {
-            let mut bytes = fs::read(place).unwrap();
-            assert!(!bytes.is_empty(), "{} is empty", place.display());
+            let mut bytes = fs::read(destination).unwrap();
+            assert!(!bytes.is_empty(), "{} is empty", destination.display());
             bytes[offset] ^= 4;
-            fs::write(place, bytes).unwrap();
+            fs::write(destination, bytes).unwrap();
         }
         Damage::Cut => {
-            let file = File::options().write(true).open(place).unwrap();
+            let file = File::options().write(true).open(destination).unwrap();
             file.set_len(offset as u64).unwrap();
         }
-        Damage::Delete if place.is_dir() => fs::remove_dir_all(place).unwrap(),
-        Damage::Delete => fs::remove_file(place).unwrap(),
+        Damage::Delete if destination.is_dir() => fs::remove_dir_all(destination).unwrap(),
+        Damage::Delete => fs::remove_file(destination).unwrap(),
     }
 }
 

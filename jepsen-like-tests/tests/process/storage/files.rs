@@ -176,25 +176,31 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
     }
     lost.lose(&old).await;
 
-    let place = old.folder().join("backups");
-    quorate(&old, &["backup", "create", path_str(&place)], 0).await;
-    let verified = quorate(&old, &["backup", "verify", path_str(&place)], 0).await;
+    let destination = old.folder().join("backups");
+    quorate(&old, &["backup", "create", path_str(&destination)], 0).await;
+    let verified = quorate(&old, &["backup", "verify", path_str(&destination)], 0).await;
     assert!(verified.stdout.contains("1 of 3 files were lost"), "{verified:?}");
-    let backup = fs::read_dir(&place).unwrap().next().unwrap().unwrap().path();
+    let backup = fs::read_dir(&destination).unwrap().next().unwrap().unwrap().path();
     let last_piece = fs::read_dir(backup)
         .unwrap()
         .map(|file| file.unwrap().path())
         .max()
         .unwrap();
     flip_a_bit(&last_piece);
-    quorate(&old, &["backup", "verify", path_str(&place)], 1).await;
+    quorate(&old, &["backup", "verify", path_str(&destination)], 1).await;
     flip_a_bit(&last_piece);
 
     let [restored, recovered] = ["restored", "recovered"].map(|name| new_cluster_folder(old.folder().join(name), 1, 3));
     let into = restored.join("node-1");
     quorate(
         &old,
-        &["backup", "restore", path_str(&place), "--data-dir", path_str(&into)],
+        &[
+            "backup",
+            "restore",
+            path_str(&destination),
+            "--data-dir",
+            path_str(&into),
+        ],
         0,
     )
     .await;
@@ -222,7 +228,12 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
 
     // Restore one room into a cluster that has never seen the room's files.
     let other = start().await;
-    quorate(&other, &["backup", "restore", path_str(&place), "--room", "tea"], 0).await;
+    quorate(
+        &other,
+        &["backup", "restore", path_str(&destination), "--room", "tea"],
+        0,
+    )
+    .await;
     let page = other.expect(2, Call::get(messages("tea")), 200).await.unwrap();
     let page = page.json().unwrap();
     assert_eq!(page["messages"].as_array().unwrap().len(), 2, "{page}");

@@ -145,8 +145,8 @@ impl Cipher {
 }
 
 fn stream_position(piece: u64) -> u32 {
-    let place = u32::try_from(piece).ok().filter(|place| *place < MANIFEST_POSITION);
-    place.expect("a backup has fewer than u32::MAX pieces")
+    let index = u32::try_from(piece).ok().filter(|index| *index < MANIFEST_POSITION);
+    index.expect("a backup has fewer than u32::MAX pieces")
 }
 
 #[cfg(test)]

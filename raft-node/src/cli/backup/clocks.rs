@@ -23,7 +23,7 @@ pub(super) async fn taken_at(
     client: &Client,
     cluster: &wire::Cluster,
     held: &wire::Backup,
-    place: &Destination,
+    destination: &Destination,
     output: &Output,
 ) -> Timestamp {
     let here = Timestamp::now();
@@ -39,7 +39,7 @@ pub(super) async fn taken_at(
     let parse = |date: String| DateTimeParser::new().parse_timestamp(date).ok();
     let mut witnesses: Vec<Timestamp> = dates.into_iter().flatten().flatten().filter_map(parse).collect();
     if witnesses.is_empty() {
-        witnesses.extend(newest_taken_at(place).await.ok().flatten());
+        witnesses.extend(newest_taken_at(destination).await.ok().flatten());
     }
     let chosen = choose(here, there, &witnesses);
     let node = held.node;

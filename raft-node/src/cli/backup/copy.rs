@@ -53,11 +53,15 @@ impl From<Failure> for CopyError {
 }
 
 /// Copies the pieces that the destination lacks. Returns the digests of all pieces, in order.
-pub(super) async fn copy(client: &Client, place: &Destination, work: &PendingBackup) -> Result<Vec<String>, CopyError> {
+pub(super) async fn copy(
+    client: &Client,
+    destination: &Destination,
+    work: &PendingBackup,
+) -> Result<Vec<String>, CopyError> {
     // Reuse pieces only when resuming. Any pieces in a new backup's folder come from another command that chose the
     // same name.
     let files = match work.is_resumed {
-        true => place.files(&work.name).await?,
+        true => destination.files(&work.name).await?,
         false => Vec::new(),
     };
     let mut pieces: BTreeMap<u64, String> = files.iter().filter_map(|name| parse_piece(name)).collect();
@@ -73,7 +77,9 @@ pub(super) async fn copy(client: &Client, place: &Destination, work: &PendingBac
     };
     let mut progress = Progress::counting("MiB", &work.name, work.held.bytes >> 20, mib(pieces.len()));
     let source = Source::new(client, &work.held);
-    let copied = missing.into_iter().map(|piece| copy_piece(&source, place, work, piece));
+    let copied = missing
+        .into_iter()
+        .map(|piece| copy_piece(&source, destination, work, piece));
     let mut copied = stream::iter(copied).buffer_unordered(PIECES_AT_ONCE);
     let mut keep_alive = Box::pin(source.keep_alive());
     loop {
@@ -91,7 +97,7 @@ pub(super) async fn copy(client: &Client, place: &Destination, work: &PendingBac
 
 async fn copy_piece(
     source: &Source<'_>,
-    place: &Destination,
+    destination: &Destination,
     work: &PendingBackup,
     piece: u64,
 ) -> Result<(u64, String), CopyError> {
@@ -114,7 +120,7 @@ async fn copy_piece(
         None => (bytes, expected),
     };
     let path = format!("{}/{}", work.name, piece_name(piece, &digest));
-    place.put(&path, stored).await?;
+    destination.put(&path, stored).await?;
     Ok((piece, digest))
 }
 
@@ -148,13 +154,13 @@ impl<'a> Source<'a> {
         let shared = self.download_lock.read().await;
         let mut answer = self.request_piece(piece).await;
         drop(shared);
-        let patience = |is_busy| if is_busy { BUSY_RETRY_MAX } else { silent_max };
+        let timeout_for = |is_busy| if is_busy { BUSY_RETRY_MAX } else { silent_max };
         let (mut alone, mut since) = (None, Instant::now());
         loop {
             match answer {
                 Ok(piece) => return Ok(piece),
                 Err(error) if error.code() == Some("not_found") => return Err(CopyError::Gone),
-                Err(Error::Unavailable { problem, .. }) if since.elapsed() < patience(problem.is_some()) => {}
+                Err(Error::Unavailable { problem, .. }) if since.elapsed() < timeout_for(problem.is_some()) => {}
                 Err(error @ Error::Refused(_)) => return Err(CopyError::Failed(error.into())),
                 Err(error) => return Err(CopyError::Unreachable(error.into())),
             }

@@ -76,14 +76,14 @@ impl BackupSummary {
 
 impl Create {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        let (place, key) = self.stored.open(output)?;
+        let (destination, key) = self.stored.open(output)?;
         let schedule = self.every.or(self.scheduled);
         let maker = BackupCreator {
             schedule: schedule.map(|every| (self.stored.place.clone(), every)),
             client: client
                 .for_slow_line()?
                 .with_times(BEGIN_TIMEOUT + client.options().deadline, BEGIN_TIMEOUT),
-            destination: place,
+            destination,
             key,
             level: if self.local { Level::Local } else { Level::Linearizable },
             keep: self.keep,
@@ -129,14 +129,14 @@ impl BackupCreator {
             match Box::pin(copy(&self.client, &self.destination, &work)).await {
                 Ok(pieces) => {
                     self.finish(&work, pieces).await?;
-                    let told = self.record_in_cluster(&work).await;
+                    let recorded = self.record_in_cluster(&work).await;
                     let tidied = Box::pin(self.clean_up(&work, output)).await;
                     return Ok(BackupSummary {
                         backup: work.name,
                         bytes: work.held.bytes,
                         pieces: work.held.pieces,
                         elapsed_ms: u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
-                        failures: told.err().into_iter().chain(tidied.err()).collect(),
+                        failures: recorded.err().into_iter().chain(tidied.err()).collect(),
                     });
                 }
                 Err(CopyError::Gone) => self.discard(&work.name, output).await,
@@ -276,19 +276,21 @@ impl BackupCreator {
 
     /// Records a scheduled backup in the cluster, so that the nodes can report it in their metrics.
     async fn record_in_cluster(&self, work: &PendingBackup) -> Result<(), Failure> {
-        let Some((place, every)) = &self.schedule else {
+        let Some((destination, every)) = &self.schedule else {
             return Ok(());
         };
         let newest = NewestBackup {
-            place: place.clone(),
+            place: destination.clone(),
             taken_at: work.held.taken_at.clone(),
             every_s: every.as_secs(),
         };
         let client = self.client.with_times(RECORD_TIMEOUT, RECORD_TIMEOUT / 4);
         let value = serde_json::to_value(&newest).expect("it is plain JSON");
-        let told = client.put_data(&key_of(place), value).await;
+        let recorded = client.put_data(&key_of(destination), value).await;
         let whole = format!("{} is complete, but the nodes' metrics do not show it", work.name);
-        told.map(drop).map_err(|error| Failure::from(error).with_hint(whole))
+        recorded
+            .map(drop)
+            .map_err(|error| Failure::from(error).with_hint(whole))
     }
 }
 

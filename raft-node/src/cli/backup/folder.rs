@@ -46,8 +46,8 @@ pub(super) fn parse_piece(name: &str) -> Option<(u64, String)> {
 }
 
 /// Returns the sorted names of all backups, including incomplete ones.
-pub(super) async fn backup_names(place: &Destination) -> Result<Vec<String>, Failure> {
-    let mut names = place.folders().await?;
+pub(super) async fn backup_names(destination: &Destination) -> Result<Vec<String>, Failure> {
+    let mut names = destination.folders().await?;
     names.retain(|name| time_of(name).is_some());
     Ok(names)
 }
@@ -57,11 +57,15 @@ pub(super) async fn backup_names(place: &Destination) -> Result<Vec<String>, Fai
 /// The release at commit c424683 wrote backups under a percent-encoded bucket prefix, and did not see its earlier
 /// backups there. With a wrong clock, their names may therefore be out of order. Such backups are ordered by their
 /// epoch and revision instead, separately for each cluster.
-pub(super) async fn in_order(place: &Destination) -> Result<Vec<String>, Failure> {
-    let mut names = backup_names(place).await?;
+pub(super) async fn in_order(destination: &Destination) -> Result<Vec<String>, Failure> {
+    let mut names = backup_names(destination).await?;
     let mut clusters = BTreeMap::<String, Vec<_>>::new();
-    for (at, name) in names.iter().enumerate().filter(|(_, name)| place.is_escaped(name)) {
-        if let State::Complete(manifest) = state_of(place, name).await? {
+    for (at, name) in names
+        .iter()
+        .enumerate()
+        .filter(|(_, name)| destination.is_escaped(name))
+    {
+        if let State::Complete(manifest) = state_of(destination, name).await? {
             let backup = (manifest.epoch_and_revision(), name.clone(), at);
             clusters.entry(manifest.cluster_id).or_default().push(backup);
         }
@@ -77,9 +81,9 @@ pub(super) async fn in_order(place: &Destination) -> Result<Vec<String>, Failure
 }
 
 /// Returns the time of the newest backup that is known to be complete.
-pub(super) async fn newest_taken_at(place: &Destination) -> Result<Option<Timestamp>, Failure> {
-    for name in in_order(place).await?.into_iter().rev() {
-        if let State::Complete(manifest) = state_of(place, &name).await? {
+pub(super) async fn newest_taken_at(destination: &Destination) -> Result<Option<Timestamp>, Failure> {
+    for name in in_order(destination).await?.into_iter().rev() {
+        if let State::Complete(manifest) = state_of(destination, &name).await? {
             return Ok(manifest.taken_at.parse().ok());
         }
     }
@@ -98,13 +102,13 @@ pub(super) enum State {
 
 /// Returns the state of a backup. Fails only if the entire destination is unreachable, so that one bad backup does not
 /// hide the others.
-pub(super) async fn state_of(place: &Destination, name: &str) -> Result<State, Failure> {
-    Ok(match place.get(&format!("{name}/{MANIFEST}")).await {
+pub(super) async fn state_of(destination: &Destination, name: &str) -> Result<State, Failure> {
+    Ok(match destination.get(&format!("{name}/{MANIFEST}")).await {
         Ok(Some(text)) => {
             Manifest::parse(name, &text).map_or_else(State::Damaged, |whole| State::Complete(whole.into()))
         }
         Ok(None) => State::Unfinished,
-        Err(failure) => State::Unreadable(place.fail_if_unreachable(failure).await?),
+        Err(failure) => State::Unreadable(destination.fail_if_unreachable(failure).await?),
     })
 }
 
@@ -118,13 +122,17 @@ pub(super) struct Folder<'a> {
 
 impl<'a> Folder<'a> {
     /// Opens the backup called `name`, or the newest complete backup if `name` is `None`.
-    pub(super) async fn open(place: &'a Destination, key: Option<&Key>, name: Option<&str>) -> Result<Self, Failure> {
+    pub(super) async fn open(
+        destination: &'a Destination,
+        key: Option<&Key>,
+        name: Option<&str>,
+    ) -> Result<Self, Failure> {
         let names = match name {
             Some(name) => vec![name.trim_end_matches('/').to_owned()],
-            None => in_order(place).await?,
+            None => in_order(destination).await?,
         };
         for name in names.into_iter().rev() {
-            let Some(text) = place.get(&format!("{name}/{MANIFEST}")).await? else {
+            let Some(text) = destination.get(&format!("{name}/{MANIFEST}")).await? else {
                 continue;
             };
             let manifest = Manifest::parse(&name, &text)?;
@@ -135,7 +143,7 @@ impl<'a> Folder<'a> {
             return Ok(Self {
                 name,
                 manifest,
-                destination: place,
+                destination,
                 cipher,
             });
         }

@@ -35,13 +35,13 @@ struct Entry {
 
 impl List {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
-        let place = Destination::parse(&self.place, output)?;
+        let destination = Destination::parse(&self.place, output)?;
         let (mut backups, mut failures) = (Vec::new(), Vec::new());
-        for name in in_order(&place).await? {
-            let (state, manifest) = match state_of(&place, &name).await? {
+        for name in in_order(&destination).await? {
+            let (state, manifest) = match state_of(&destination, &name).await? {
                 State::Complete(manifest) => ("whole", Some(*manifest)),
                 // Some stores still list a folder after all its files were removed.
-                State::Unfinished if place.files(&name).await?.is_empty() => continue,
+                State::Unfinished if destination.files(&name).await?.is_empty() => continue,
                 State::Unfinished => ("unfinished", None),
                 State::Damaged(_) => ("damaged", None),
                 State::Unreadable(failure) => {

@@ -54,8 +54,8 @@ struct Restored {
 
 impl Restore {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        let (place, key) = self.stored.open(output)?;
-        let folder = Folder::open(&place, key.as_ref(), self.backup.as_deref()).await?;
+        let (destination, key) = self.stored.open(output)?;
+        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await?;
         if folder.manifest.cluster_version > VERSION_MAX {
             return Err(Failure::Usage(format!(
                 "{} has cluster version {}, but this program supports only up to {VERSION_MAX}: use a newer one",

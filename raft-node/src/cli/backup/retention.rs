@@ -20,22 +20,22 @@ const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);
 /// An unreadable backup is kept and does not count towards `keep`. It causes an error after the other backups have been
 /// handled.
 pub(super) async fn remove_old(
-    place: &Destination,
+    destination: &Destination,
     made: &str,
     held: &wire::Backup,
     keep: u32,
     output: &Output,
 ) -> Result<(), Failure> {
     let (mut ours, mut gone, mut unread) = (Vec::new(), Vec::new(), Vec::new());
-    for name in in_order(place).await? {
-        match state_of(place, &name).await? {
+    for name in in_order(destination).await? {
+        match state_of(destination, &name).await? {
             State::Complete(manifest) if manifest.cluster_id == held.cluster_id => {
                 ours.push((name, manifest.epoch_and_revision()))
             }
-            State::Unfinished if name.as_str() < made => match is_abandoned(place, &name, held).await {
+            State::Unfinished if name.as_str() < made => match is_abandoned(destination, &name, held).await {
                 Ok(true) => gone.push(name),
                 Ok(false) => {}
-                Err(failure) => unread.push((name, place.fail_if_unreachable(failure).await?)),
+                Err(failure) => unread.push((name, destination.fail_if_unreachable(failure).await?)),
             },
             State::Complete(_) | State::Unfinished => {}
             State::Damaged(failure) | State::Unreadable(failure) => unread.push((name, failure)),
@@ -61,8 +61,8 @@ pub(super) async fn remove_old(
     // Continue after a failure, so that one locked backup does not prevent the removal of later ones.
     let mut failures = Vec::new();
     for name in &gone {
-        if let Err(failure) = place.remove_folder(name, MANIFEST).await {
-            failures.push(place.fail_if_unreachable(failure).await?);
+        if let Err(failure) = destination.remove_folder(name, MANIFEST).await {
+            failures.push(destination.fail_if_unreachable(failure).await?);
         }
     }
     let hint = match failures.len() {
@@ -78,15 +78,15 @@ pub(super) async fn remove_old(
 
 /// Returns whether an unfinished backup started more than `UNFINISHED_MAX` before `newer`. A start time that far after
 /// `newer` counts too, because it comes from a wrong clock.
-async fn is_abandoned(place: &Destination, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
-    let text = place.get(&format!("{name}/{UNFINISHED}")).await?;
+async fn is_abandoned(destination: &Destination, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
+    let text = destination.get(&format!("{name}/{UNFINISHED}")).await?;
     let unfinished = text.map(|text| serde_json::from_slice::<Unfinished>(&text)).transpose();
     let unfinished = unfinished.map_err(|_| Failure::damaged(format!("{name}/{UNFINISHED} is damaged")))?;
     let began = unfinished.and_then(|unfinished| unfinished.held.taken_at.parse().ok());
     let times = began.or(time_of(name)).zip(newer.taken_at.parse::<Timestamp>().ok());
     let is_old = times.is_some_and(|(began, now)| now.duration_since(began).abs() > UNFINISHED_MAX);
     // Another command may have finished it just now.
-    Ok(is_old && !place.has(&format!("{name}/{MANIFEST}")).await?)
+    Ok(is_old && !destination.has(&format!("{name}/{MANIFEST}")).await?)
 }
 
 #[cfg(test)]
@@ -101,7 +101,7 @@ mod tests {
 
     struct Backups {
         tmp: TempDir,
-        place: Destination,
+        destination: Destination,
     }
 
     /// Returns a backup name with a date far in the future, as a wrong clock would produce.
@@ -113,9 +113,9 @@ mod tests {
         /// Creates complete backups, each given as the day in its name, its cluster id and its revision.
         async fn of(backups: &[(u32, &str, u64)]) -> Self {
             let tmp = tempfile::tempdir().expect("a directory");
-            let place =
+            let destination =
                 Destination::parse(tmp.path().to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place");
-            let all = Self { tmp, place };
+            let all = Self { tmp, destination };
             for (day, cluster_id, revision) in backups {
                 let mut held = test_backup(cluster_id);
                 held.position = format!("1.1.{revision}");
@@ -127,14 +127,14 @@ mod tests {
 
         async fn put(&self, day: u32, file: &str, text: String) {
             let path = format!("{}/{file}", name(day));
-            self.place.put(&path, text.into()).await.expect("it is written");
+            self.destination.put(&path, text.into()).await.expect("it is written");
         }
 
         /// Runs `remove_old`. Returns whether it succeeded, and the names of the remaining backups.
         async fn keep(&self, made: u32, cluster_id: &str, keep: u32) -> (bool, Vec<String>) {
             let output = Output::new(Format::Json);
-            let removed = remove_old(&self.place, &name(made), &test_backup(cluster_id), keep, &output).await;
-            (removed.is_ok(), backup_names(&self.place).await.expect("names"))
+            let removed = remove_old(&self.destination, &name(made), &test_backup(cluster_id), keep, &output).await;
+            (removed.is_ok(), backup_names(&self.destination).await.expect("names"))
         }
     }
 

@@ -34,8 +34,8 @@ struct Verified {
 
 impl Verify {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
-        let (place, key) = self.stored.open(output)?;
-        let folder = Folder::open(&place, key.as_ref(), self.backup.as_deref()).await?;
+        let (destination, key) = self.stored.open(output)?;
+        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await?;
         let manifest = &folder.manifest;
         let mut progress = Progress::counting("MiB", &folder.name, manifest.bytes >> 20, 0);
         let pieces = folder.state_pieces()?;

@@ -65,7 +65,7 @@ impl Inbound {
     }
 
     fn notify(&self) {
-        self.0.changed.send_modify(|news| *news += 1);
+        self.0.changed.send_modify(|count| *count += 1);
     }
 
     fn lock(&self) -> MutexGuard<'_, Links> {

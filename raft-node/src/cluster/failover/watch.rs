@@ -32,16 +32,16 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
             }
             false
         };
-        let goes_on = match vote.committed && !leads {
+        let continued = match vote.committed && !leads {
             true => tokio::select! {
                 biased;
-                goes_on = another => goes_on,
+                continued = another => continued,
                 () = observe(&core, vote) => unreachable!("it watches until it is dropped"),
                 () = core.replace_leader(vote) => unreachable!("it waits until it is dropped"),
             },
             false => another.await,
         };
-        if !goes_on {
+        if !continued {
             return;
         }
         // Findings about the previous leader do not apply to the next one.

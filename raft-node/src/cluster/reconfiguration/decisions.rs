@@ -36,18 +36,18 @@ pub(super) fn is_joint(membership: &StoredMembership) -> bool {
 
 /// Refuses a change unless a majority of the voters is alive both before and after it. The added node counts as alive.
 pub(super) fn check_quorum_with(
-    standing: &MemberSet,
+    current: &MemberSet,
     alive: &BTreeSet<u64>,
     added: Option<u64>,
     removed: Option<u64>,
 ) -> Result<(), AdminRefusal> {
-    let mut after = standing.voters.clone();
+    let mut after = current.voters.clone();
     after.extend(added);
     if let Some(removed) = removed {
         after.remove(&removed);
     }
     let alive_after = |id| alive.contains(&id) || Some(id) == added;
-    if has_quorum(&after, alive_after) && has_quorum(&standing.voters, |id| alive.contains(&id)) {
+    if has_quorum(&after, alive_after) && has_quorum(&current.voters, |id| alive.contains(&id)) {
         return Ok(());
     }
     let silent: Vec<String> = after

@@ -30,7 +30,7 @@ const CAUGHT_UP_ENTRIES: u64 = 256;
 impl<S: StateStore> NodeCore<S> {
     /// Takes the next step of a change, if there is one and it can be taken.
     async fn next_step(&self) {
-        let Ok(_turn) = self.changes.membership_lock.try_lock() else {
+        let Ok(_guard) = self.changes.membership_lock.try_lock() else {
             return;
         };
         let metrics = self.raft.server_metrics();
@@ -53,12 +53,12 @@ impl<S: StateStore> NodeCore<S> {
             }
             return;
         }
-        let standing = MemberSet::of(&effective);
-        if self.changes.clear_pending_if_member(&standing) {
+        let current = MemberSet::of(&effective);
+        if self.changes.clear_pending_if_member(&current) {
             self.book.set_candidate(None);
         }
-        if let Some((id, member)) = standing.learner() {
-            self.promote(&standing, id, member.replaces).await;
+        if let Some((id, member)) = current.learner() {
+            self.promote(&current, id, member.replaces).await;
             return;
         }
         let pending = self.changes.progress().pending.clone();
@@ -67,8 +67,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    async fn promote(&self, standing: &MemberSet, id: u64, replaces: Option<u64>) {
-        let replaces = replaces.filter(|old| standing.voters.contains(old));
+    async fn promote(&self, current: &MemberSet, id: u64, replaces: Option<u64>) {
+        let replaces = replaces.filter(|old| current.voters.contains(old));
         let caught_up = {
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow_watched();
@@ -85,7 +85,7 @@ impl<S: StateStore> NodeCore<S> {
         if !alive.contains(&id) {
             return;
         }
-        if let Err(error) = check_quorum_with(standing, &alive, Some(id), replaces) {
+        if let Err(error) = check_quorum_with(current, &alive, Some(id), replaces) {
             tracing::warn!(
                 node = id,
                 ?error,

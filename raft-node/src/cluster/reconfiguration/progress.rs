@@ -81,11 +81,11 @@ impl Changes {
 
     /// Clears the pending node if it is already a member, and returns whether it did. That happens when the node's
     /// entry commits after the leader has stopped waiting for it.
-    pub(super) fn clear_pending_if_member(&self, standing: &MemberSet) -> bool {
+    pub(super) fn clear_pending_if_member(&self, current: &MemberSet) -> bool {
         let mut shown = self.progress();
         let forgotten = shown
             .pending
-            .take_if(|pending| standing.nodes.contains_key(&pending.node.id));
+            .take_if(|pending| current.nodes.contains_key(&pending.node.id));
         forgotten.is_some()
     }
 

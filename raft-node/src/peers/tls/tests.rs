@@ -73,7 +73,7 @@ fn book(id: u64) -> MemberList {
 async fn connect(one: &SharedTransport, two: &SharedTransport) -> (String, String) {
     let mut listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap().to_string();
-    let (tell, mut told) = mpsc::unbounded_channel();
+    let (tell, mut receiver) = mpsc::unbounded_channel();
     let two = Arc::clone(two);
     let server = tokio::spawn(async move {
         loop {
@@ -94,10 +94,10 @@ async fn connect(one: &SharedTransport, two: &SharedTransport) -> (String, Strin
         Err(error) => Err(HandshakeError::from(error)),
     };
     let said = met.map_or_else(|error| error.to_string(), |_| String::new());
-    let mut answered = told.recv().await.unwrap();
+    let mut answered = receiver.recv().await.unwrap();
     // The first connection may have failed only because one node has no TLS. Then the dialler has made a second one.
     while said.is_empty() && !answered.is_empty() {
-        answered = told.recv().await.unwrap();
+        answered = receiver.recv().await.unwrap();
     }
     server.abort();
     (said, answered)

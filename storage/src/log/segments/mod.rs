@@ -246,13 +246,13 @@ impl Backend for Writer {
             }
             self.tail.offset = 0;
         }
-        let mut places = Vec::new();
+        let mut locations = Vec::new();
         for step in &changes {
             let at = self.encoder.bytes.len();
             match step {
                 PendingRecord::Entry(record) => {
                     self.encoder.entry(next_record, record);
-                    places.push(RecordLocation {
+                    locations.push(RecordLocation {
                         index: record.id.index,
                         segment,
                         offset: self.tail.offset + at as u64,
@@ -272,7 +272,7 @@ impl Backend for Writer {
         self.tail.segment = segment;
         self.tail.offset += self.encoder.bytes.len() as u64;
         self.tail.next_record = next_record;
-        self.record_write(batch, places, begins.then_some(first_segment));
+        self.record_write(batch, locations, begins.then_some(first_segment));
         Ok(())
     }
 }
@@ -291,18 +291,18 @@ impl Writer {
     }
 
     /// Records that `batch` is on disk, so that readers can find its entries there.
-    fn record_write(&mut self, batch: &Batch, places: Vec<RecordLocation>, first_segment: Option<u64>) {
+    fn record_write(&mut self, batch: &Batch, locations: Vec<RecordLocation>, first_segment: Option<u64>) {
         let mut shared = self.segments.shared();
         if first_segment.is_some() {
             shared.numbers.insert(self.tail.segment);
         }
-        let mut places = places.into_iter();
+        let mut locations = locations.into_iter();
         for op in &batch.ops {
             match op {
-                Op::Append(records) => places
+                Op::Append(records) => locations
                     .by_ref()
                     .take(records.len())
-                    .for_each(|place| shared.runs.push(place)),
+                    .for_each(|location| shared.runs.push(location)),
                 Op::Vote(vote) => self.state.vote = Some(*vote),
                 Op::Truncate { from, .. } => shared.runs.truncate(*from),
                 Op::Purge(upto) => {

@@ -39,25 +39,25 @@ pub(super) struct Runs {
 }
 
 impl Runs {
-    pub(super) fn push(&mut self, place: RecordLocation) {
-        let end = place.offset + place.bytes;
+    pub(super) fn push(&mut self, location: RecordLocation) {
+        let end = location.offset + location.bytes;
         if let Some(last) = self.runs.back_mut()
             && self.open
-            && last.segment == place.segment
+            && last.segment == location.segment
             && last.bytes < RUN_BYTES
         {
-            last.next = place.index + 1;
+            last.next = location.index + 1;
             last.bytes = end - last.offset;
             return;
         }
         self.open = true;
         self.runs.push_back(Run {
-            first: place.index,
-            next: place.index + 1,
-            segment: place.segment,
-            offset: place.offset,
-            record: place.record,
-            bytes: place.bytes,
+            first: location.index,
+            next: location.index + 1,
+            segment: location.segment,
+            offset: location.offset,
+            record: location.record,
+            bytes: location.bytes,
         });
     }
 

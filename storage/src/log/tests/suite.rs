@@ -300,10 +300,10 @@ fn a_log_can_be_kept_to_an_age(log: impl LogStore) {
 }
 
 fn changes_are_acknowledged_in_order(log: impl LogStore) {
-    let told = Arc::new(Mutex::new(Vec::new()));
+    let reported = Arc::new(Mutex::new(Vec::new()));
     let done = |name: u64| -> Done {
-        let told = told.clone();
-        Box::new(move |result| told.lock().unwrap().push((name, result.is_ok())))
+        let reported = reported.clone();
+        Box::new(move |result| reported.lock().unwrap().push((name, result.is_ok())))
     };
     for index in 0..300 {
         match index % 50 {
@@ -314,7 +314,7 @@ fn changes_are_acknowledged_in_order(log: impl LogStore) {
     }
     wait(|done| log.save_vote(vote(1000), done)).unwrap();
     assert_eq!(
-        *told.lock().unwrap(),
+        *reported.lock().unwrap(),
         (0..300).map(|name| (name, true)).collect::<Vec<_>>()
     );
 }
@@ -538,17 +538,20 @@ proptest! {
 
 #[test]
 fn a_crash_of_the_memory_log_forgets_what_was_not_flushed() {
-    let told = Arc::new(Mutex::new(0));
+    let reported = Arc::new(Mutex::new(0));
     let count = || -> Done {
-        let told = told.clone();
-        Box::new(move |result| *told.lock().unwrap() += u32::from(result.is_ok()))
+        let reported = reported.clone();
+        Box::new(move |result| *reported.lock().unwrap() += u32::from(result.is_ok()))
     };
     let log = MemoryLog::new_manual();
     log.append(records(1, 0..5), count());
     log.save_vote(vote(1), count());
-    assert_eq!((*told.lock().unwrap(), *log.flushed().borrow()), (0, None));
+    assert_eq!((*reported.lock().unwrap(), *log.flushed().borrow()), (0, None));
     log.flush();
-    assert_eq!((*told.lock().unwrap(), *log.flushed().borrow()), (2, Some(id(1, 4))));
+    assert_eq!(
+        (*reported.lock().unwrap(), *log.flushed().borrow()),
+        (2, Some(id(1, 4)))
+    );
     log.truncate_after(Some(2), count());
     assert_eq!(
         *log.flushed().borrow(),
@@ -569,8 +572,12 @@ fn a_crash_of_the_memory_log_forgets_what_was_not_flushed() {
         }
     );
     assert_eq!(*after.flushed().borrow(), Some(id(1, 4)));
-    assert_eq!(*told.lock().unwrap(), 2, "changes lost in a crash are not acknowledged");
+    assert_eq!(
+        *reported.lock().unwrap(),
+        2,
+        "changes lost in a crash are not acknowledged"
+    );
     log.append(records(2, 9..10), Box::new(|result| assert!(result.is_err())));
     after.append(records(3, 5..6), count());
-    assert_eq!(*told.lock().unwrap(), 2, "a manual log stays manual");
+    assert_eq!(*reported.lock().unwrap(), 2, "a manual log stays manual");
 }

@@ -50,8 +50,8 @@ impl Rules for BlockUser {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, user) = (context.read(), context.caller.id);
         let ResolvedUser { id: other, name, .. } = read.require_user(&self.user)?;
-        let place = at::Blocked { user, other };
-        let now = read.row(place)?;
+        let key = at::Blocked { user, other };
+        let now = read.row(key)?;
         context.check_conditions(now.map(|block| block.rev))?;
         if user == UserId::ROOT || user == other {
             return Err(Refusal::CannotBlock { user: name }.into());
@@ -65,10 +65,10 @@ impl Rules for BlockUser {
                 return Err(Refusal::TooManyBlocked { users_max }.into());
             }
             let (at_ms, rev) = (context.wall_ms, context.rev);
-            context.put(place, &BlockedRow { at_ms, rev });
+            context.put(key, &BlockedRow { at_ms, rev });
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
         } else {
-            context.delete(place);
+            context.delete(key);
         }
         let blocked = self.blocked;
         private_events::record(context, user, PrivateEvent::Blocked { user: name, blocked })?;

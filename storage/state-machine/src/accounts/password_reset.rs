@@ -105,9 +105,9 @@ impl Rules for SetPassword {
 
 /// Deletes the user's password reset token, if there is one.
 pub(crate) fn delete_token<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    let place = at::PasswordToken { user };
-    if context.read().row(place)?.is_some() {
-        context.delete(place);
+    let key = at::PasswordToken { user };
+    if context.read().row(key)?.is_some() {
+        context.delete(key);
         context.touch(Touched::User { user });
     }
     Ok(())

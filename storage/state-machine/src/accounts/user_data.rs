@@ -83,33 +83,33 @@ impl Rules for PutData {
         let Self { key, value } = self;
         let user = context.caller.id;
         let mut row = context.read().row(at::DataKeys { user })?.unwrap_or_default();
-        let place = row.keys.binary_search_by(|known| known.key.as_str().cmp(&key));
-        if place.is_err() && value.is_none() {
+        let index = row.keys.binary_search_by(|known| known.key.as_str().cmp(&key));
+        if index.is_err() && value.is_none() {
             return Err(Refusal::NoData { key }.into());
         }
-        context.check_conditions(place.ok().map(|place| row.keys[place].rev))?;
+        context.check_conditions(index.ok().map(|index| row.keys[index].rev))?;
         let data = at::Data { user, key: &key };
-        match (place, &value) {
-            (place, None) => {
+        match (index, &value) {
+            (index, None) => {
                 row.keys
-                    .remove(place.expect("deleting a missing key was refused above"));
+                    .remove(index.expect("deleting a missing key was refused above"));
                 context.delete(data);
             }
-            (place, Some(value)) => {
+            (index, Some(value)) => {
                 let known = DataKey {
                     key: key.clone(),
                     bytes: value.len() as u64,
                     rev: context.rev,
                 };
-                match place {
-                    Ok(place) => {
+                match index {
+                    Ok(index) => {
                         let before = context.read().require(data)?;
                         if before.value == *value {
                             return Ok(Applied::new(Changed));
                         }
-                        row.keys[place] = known;
+                        row.keys[index] = known;
                     }
-                    Err(place) => row.keys.insert(place, known),
+                    Err(index) => row.keys.insert(index, known),
                 }
                 let bytes: u64 = row.keys.iter().map(|known| known.bytes).sum();
                 if row.keys.len() > KEYS_MAX || bytes > BYTES_MAX {

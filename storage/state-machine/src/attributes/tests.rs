@@ -73,12 +73,12 @@ proptest! {
     #[test]
     fn damaged_text_is_accepted_only_if_serde_json_accepts_it(
         text in value(),
-        place in any::<prop::sample::Index>(),
+        index in any::<prop::sample::Index>(),
         removed in 0..2_usize,
         added in r#"[\[\]{}",:\\0e.+\-a \x01\x0c]?|\\ud800|e999"#,
     ) {
         let mut characters: Vec<char> = text.chars().collect();
-        let at = place.index(characters.len());
+        let at = index.index(characters.len());
         characters.splice(at..at + removed, added.chars());
         let text: String = characters.into_iter().collect();
         prop_assert_eq!(canonical::canonicalize(&text, usize::MAX).ok().flatten(), canonical_by_serde(&text), "{}", text);

@@ -132,7 +132,7 @@ impl Rules for PutCandidate {
             data: self.data,
         };
         match known {
-            Some(place) => race.renew(context, place, candidate)?,
+            Some(index) => race.renew(context, index, candidate)?,
             None => race.add(context, candidate)?,
         }
         race.save(context)?;
@@ -182,12 +182,12 @@ impl Rules for DeleteCandidate {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let mut race = LoadedElection::read(&context.read(), self.election)?;
         race.remove_expired(context);
-        let Some(place) = race.find_own(&context.caller, &self.id)? else {
+        let Some(index) = race.find_own(&context.caller, &self.id)? else {
             let (election, id) = (race.name, self.id);
             return Err(Refusal::NoCandidate { election, id }.into());
         };
         context.check_conditions(race.row.map(|row| row.rev))?;
-        race.remove(context, place);
+        race.remove(context, index);
         race.save(context)?;
         Ok(Applied::new(Deleted))
     }
@@ -277,12 +277,12 @@ impl LoadedElection {
     /// Returns the index of a candidate, or `None` if it does not exist. Refuses a caller who may not renew or withdraw
     /// it.
     fn find_own(&self, who: &AuthenticatedCaller, id: &str) -> Result<Option<usize>, Stop> {
-        let place = self.candidates.iter().position(|(_, row)| row.candidate.id == id);
-        if place.is_some_and(|place| !who.is_admin() && self.candidates[place].1.caller != who.id) {
+        let index = self.candidates.iter().position(|(_, row)| row.candidate.id == id);
+        if index.is_some_and(|index| !who.is_admin() && self.candidates[index].1.caller != who.id) {
             let (election, id) = (self.name.clone(), id.to_owned());
             return Err(Refusal::CandidateOfAnother { election, id }.into());
         }
-        Ok(place)
+        Ok(index)
     }
 
     fn add<V: View>(&mut self, context: &mut Context<'_, V>, shown: Candidate) -> Result<(), Stop> {
@@ -315,8 +315,8 @@ impl LoadedElection {
         Ok(())
     }
 
-    fn renew<V: View>(&mut self, context: &mut Context<'_, V>, place: usize, shown: Candidate) -> Result<(), Stop> {
-        let (key, row) = &mut self.candidates[place];
+    fn renew<V: View>(&mut self, context: &mut Context<'_, V>, index: usize, shown: Candidate) -> Result<(), Stop> {
+        let (key, row) = &mut self.candidates[index];
         let what = Expiring::Candidate(key.election, key.since);
         timers::reschedule(context, row.candidate.ttl.expires_ms, shown.ttl.expires_ms, what)?;
         self.changed |= row.candidate.data != shown.data;
@@ -325,8 +325,8 @@ impl LoadedElection {
         Ok(())
     }
 
-    fn remove<V: View>(&mut self, context: &mut Context<'_, V>, place: usize) {
-        let (key, row) = self.candidates.remove(place);
+    fn remove<V: View>(&mut self, context: &mut Context<'_, V>, index: usize) {
+        let (key, row) = self.candidates.remove(index);
         let what = Expiring::Candidate(key.election, key.since);
         timers::unset(context, row.candidate.ttl.expires_ms, what);
         context.delete(key);
@@ -334,9 +334,9 @@ impl LoadedElection {
     }
 
     fn remove_expired<V: View>(&mut self, context: &mut Context<'_, V>) {
-        for place in (0..self.candidates.len()).rev() {
-            if self.candidates[place].1.candidate.ttl.is_expired(context.now_ms()) {
-                self.remove(context, place);
+        for index in (0..self.candidates.len()).rev() {
+            if self.candidates[index].1.candidate.ttl.is_expired(context.now_ms()) {
+                self.remove(context, index);
             }
         }
     }
@@ -373,9 +373,9 @@ impl LoadedElection {
     }
 
     fn view<V: View + ?Sized>(self, read: &Reader<'_, V>, now_ms: u64) -> Result<Election, Fatal> {
-        let lives = |candidate: &Candidate| !candidate.ttl.is_expired(now_ms);
+        let is_alive = |candidate: &Candidate| !candidate.ttl.is_expired(now_ms);
         let first = self.candidates.first().map(|(_, row)| &row.candidate);
-        let leader = first.filter(|first| lives(first)).zip(self.row);
+        let leader = first.filter(|first| is_alive(first)).zip(self.row);
         let leader = leader.map(|(first, row)| Leader {
             id: first.id.clone(),
             token: row.token,
@@ -390,7 +390,7 @@ impl LoadedElection {
             election: self.name,
             rev,
             leader,
-            candidates: candidates.filter(lives).collect(),
+            candidates: candidates.filter(is_alive).collect(),
         })
     }
 }

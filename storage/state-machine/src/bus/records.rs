@@ -61,8 +61,8 @@ pub struct RecordTimerRow {
 impl RecordRow {
     /// Converts the row to a record. `None` if it has expired.
     fn into_record(self, collection: &str, key: &str, now_ms: u64) -> Option<Record> {
-        let lives = self.ttl.is_none_or(|ttl| !ttl.is_expired(now_ms));
-        lives.then(|| Record {
+        let is_alive = self.ttl.is_none_or(|ttl| !ttl.is_expired(now_ms));
+        is_alive.then(|| Record {
             collection: collection.to_owned(),
             key: key.to_owned(),
             value: self.value,
@@ -249,8 +249,8 @@ impl TypedQuery for ListRecords {
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<ListPage<Record>, Stop> {
         who.check_bus()?;
         let group = KeyGroup::with_text_prefix::<at::Record>(&joined(&self.collection, &self.prefix));
-        let record = |place: &[u8], value: &[u8]| {
-            let (collection, key) = split_joined(at::Record::decode(place)?.name)?;
+        let record = |row_key: &[u8], value: &[u8]| {
+            let (collection, key) = split_joined(at::Record::decode(row_key)?.name)?;
             Ok(RecordRow::from_bytes(value)?.into_record(collection, key, system.elapsed_ms))
         };
         let (mut items, mut next, mut bytes) = (Vec::new(), self.after.clone(), 0);

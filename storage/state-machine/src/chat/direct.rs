@@ -57,8 +57,8 @@ impl Rules for OpenDirect {
         let named = read.require_user(&self.user)?;
         let (user, other) = (context.caller.id, named.id);
         let (one, two) = (user.min(other), user.max(other));
-        let place = at::Direct { one, two };
-        let noted = match read.row(place)? {
+        let key = at::Direct { one, two };
+        let noted = match read.row(key)? {
             Some(DirectRow { room }) => {
                 room_with_both(&read, room, [&context.caller.name, &named.name], [user, other])?
             }
@@ -79,7 +79,7 @@ impl Rules for OpenDirect {
         }
         if let Some(room) = found {
             if !is_noted {
-                context.put_invisible(place, &DirectRow { room: room.id });
+                context.put_invisible(key, &DirectRow { room: room.id });
             }
             return Ok(Applied::new(DirectRoom { room, created: false }));
         }
@@ -101,7 +101,7 @@ impl Rules for OpenDirect {
             attributes: None,
         };
         let room = rooms::insert(context, beginning, &members)?;
-        context.put(place, &DirectRow { room: room.id });
+        context.put(key, &DirectRow { room: room.id });
         Ok(Applied::new(DirectRoom { room, created: true }))
     }
 }

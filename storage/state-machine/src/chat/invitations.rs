@@ -128,11 +128,11 @@ pub(crate) fn delete<V: View>(
     (room, room_name): (RoomId, &str),
     user: UserId,
 ) -> Result<bool, Fatal> {
-    let place = at::Invitation { room, user };
-    if context.read().row(place)?.is_none() {
+    let key = at::Invitation { room, user };
+    if context.read().row(key)?.is_none() {
         return Ok(false);
     }
-    context.delete(place);
+    context.delete(key);
     context.delete(at::UserInvitation { user, room });
     notify(context, user, room_name.to_owned(), false)?;
     Ok(true)

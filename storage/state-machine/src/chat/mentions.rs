@@ -264,8 +264,8 @@ pub(crate) fn count<V: View + ?Sized>(
 ) -> Result<u64, Fatal> {
     let mut count = 0;
     for user in [UserId::ROOT, user] {
-        let place = |seq| at::Mention { room, user, seq }.encode(read.space);
-        let (from, to) = (place(Seq(behind.0 + 1)), place(Seq(u64::MAX)));
+        let key_of = |seq| at::Mention { room, user, seq }.encode(read.space);
+        let (from, to) = (key_of(Seq(behind.0 + 1)), key_of(Seq(u64::MAX)));
         read.view
             .visit(&from, &to, false, MENTIONS_COUNTED_MAX - count, &mut |_, _| {
                 count += 1;

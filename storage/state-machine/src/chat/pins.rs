@@ -54,8 +54,8 @@ impl Rules for PinMessage {
         if message.text.is_none() {
             return Err(Refusal::EditOfRedacted { room: self.room, seq }.into());
         }
-        let place = at::Pin { room, seq };
-        if read.row(place)?.is_some() == self.pinned {
+        let key = at::Pin { room, seq };
+        if read.row(key)?.is_some() == self.pinned {
             return Ok(Applied::new(Changed));
         }
         if self.pinned {
@@ -71,9 +71,9 @@ impl Rules for PinMessage {
                 by: context.caller.name.clone(),
                 at_ms: context.wall_ms,
             };
-            context.put(place, &row);
+            context.put(key, &row);
         } else {
-            context.delete(place);
+            context.delete(key);
         }
         let pinned = self.pinned;
         context.emit_and_record(room, EventBody::Pin { seq, pinned })?;

@@ -92,22 +92,22 @@ impl Rules for React {
         if is_mine.is_some() == self.there {
             return Ok(Applied::new(Changed));
         }
-        let place = counts.keys.iter().position(|(key, _)| is_same(key, &self.key));
+        let index = counts.keys.iter().position(|(key, _)| is_same(key, &self.key));
         let (key, count) = if let Some(is_mine) = is_mine {
             mine.keys.remove(is_mine);
-            let place = place.ok_or_else(|| {
+            let index = index.ok_or_else(|| {
                 Fatal::Corrupt(format!(
                     "a reaction to message {seq} is missing from the message's reaction counts"
                 ))
             })?;
-            counts.keys[place].1 -= 1;
-            match counts.keys[place].1 {
-                0 => counts.keys.remove(place),
-                _ => counts.keys[place].clone(),
+            counts.keys[index].1 -= 1;
+            match counts.keys[index].1 {
+                0 => counts.keys.remove(index),
+                _ => counts.keys[index].clone(),
             }
         } else {
-            let place = match place {
-                Some(place) => place,
+            let index = match index {
+                Some(index) => index,
                 None if counts.keys.len() < KEYS_MAX => {
                     counts.keys.push((self.key, 0));
                     counts.keys.len() - 1
@@ -117,12 +117,12 @@ impl Rules for React {
                     return Err(Refusal::TooManyReactions { seq, keys_max }.into());
                 }
             };
-            counts.keys[place].1 += 1;
+            counts.keys[index].1 += 1;
             if mine.keys.is_empty() {
                 mine.user.clone_from(&context.caller.name);
             }
-            mine.keys.push(counts.keys[place].0.clone());
-            counts.keys[place].clone()
+            mine.keys.push(counts.keys[index].0.clone());
+            counts.keys[index].clone()
         };
         match counts.keys.is_empty() {
             true => context.delete(all),

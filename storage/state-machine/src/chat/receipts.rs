@@ -109,9 +109,9 @@ pub(crate) fn read_by_sender<V: View>(
     tail: &mut RoomTailRow,
 ) -> Result<(), Fatal> {
     let speakers = &mut tail.recent_senders.0;
-    let place = speakers.iter().flatten().position(|speaker| speaker.user == sender);
-    let end = place.unwrap_or(speakers.len() - 1);
-    let last = speakers[end].filter(|_| place.is_none());
+    let index = speakers.iter().flatten().position(|speaker| speaker.user == sender);
+    let end = index.unwrap_or(speakers.len() - 1);
+    let last = speakers[end].filter(|_| index.is_none());
     speakers[..=end].rotate_right(1);
     speakers[0] = Some(RecentSender {
         user: sender,

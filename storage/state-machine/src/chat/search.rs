@@ -112,7 +112,7 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Hits<T>, Stop> {
         let (mut hits, mut bytes) = (Vec::new(), 0);
-        for (place, &(room, seq)) in self.suggested.iter().enumerate() {
+        for (index, &(room, seq)) in self.suggested.iter().enumerate() {
             if bytes >= READ_BYTES_MAX {
                 return Ok(Hits { hits, more: true });
             }
@@ -135,7 +135,7 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
                 return Ok(Hits { hits, more: true });
             }
             hits.push(Hit {
-                place,
+                place: index,
                 message: row.entity(name, seq),
                 found,
                 as_admin,

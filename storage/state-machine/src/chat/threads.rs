@@ -148,12 +148,12 @@ fn put_read<V: View>(
     row: ThreadReadRow,
 ) -> Result<ReadEffects, Fatal> {
     let user = member.user;
-    let place = |thread| at::ThreadRead { room, user, thread }.encode(context.space);
+    let key_of = |thread| at::ThreadRead { room, user, thread }.encode(context.space);
     let before = context.read().row(at::ThreadRead { room, user, thread })?;
     let further = before.is_none_or(|before| before.seq < row.seq);
     if further {
         // Also delete a few of the member's receipts for threads that retention has removed.
-        let (from, to) = (place(Seq(0)), place(tail.first_seq));
+        let (from, to) = (key_of(Seq(0)), key_of(tail.first_seq));
         for (key, _) in context.state.scan(&from, &to, false, STALE_RECEIPTS_REMOVED_MAX)? {
             context.delete(at::ThreadRead::decode(&key)?);
         }
@@ -209,8 +209,8 @@ fn unindexed_mentions<V: View>(
     seqs: Range<Seq>,
 ) -> Result<Vec<Seq>, Fatal> {
     let newest_calls = |from, to, limit| -> Result<Vec<Seq>, Fatal> {
-        let place = |seq| at::Mention { room, user, seq }.encode(context.space);
-        let rows = context.state.scan(&place(from), &place(to), true, limit)?;
+        let key_of = |seq| at::Mention { room, user, seq }.encode(context.space);
+        let rows = context.state.scan(&key_of(from), &key_of(to), true, limit)?;
         rows.iter().map(|(key, _)| Ok(at::Mention::decode(key)?.seq)).collect()
     };
     let answer = |seq| at::Answer { room, thread, seq }.encode(context.space);
@@ -274,8 +274,8 @@ impl Rules for ReadThread {
             return Err(Refusal::NoMessageYet { seq, last }.into());
         }
         // Find the last reply at or before `self.seq`.
-        let place = |seq| at::Answer { room, thread, seq }.encode(read.space);
-        let (from, to) = (place(Seq(0)), place(Seq(self.seq.0.saturating_add(1))));
+        let key_of = |seq| at::Answer { room, thread, seq }.encode(read.space);
+        let (from, to) = (key_of(Seq(0)), key_of(Seq(self.seq.0.saturating_add(1))));
         let last = read.view.scan(&from, &to, true, 1)?.pop();
         let Some((key, value)) = last else {
             return Ok(Applied::new(Changed));
@@ -419,10 +419,10 @@ impl TypedQuery for GetThread {
         let (room, thread) = (found.room, self.thread);
         let row = require_thread(read, room, &self.room, thread)?;
         read.check_room_access(who, &self.room, &found)?;
-        let place = |seq| at::Answer { room, thread, seq }.encode(read.space);
-        let from = place(Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1))));
+        let key_of = |seq| at::Answer { room, thread, seq }.encode(read.space);
+        let from = key_of(Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1))));
         let limit = self.limit as usize;
-        let rows = read.view.scan(&from, &place(Seq(u64::MAX)), false, limit + 1)?;
+        let rows = read.view.scan(&from, &key_of(Seq(u64::MAX)), false, limit + 1)?;
         let answers = rows.iter().take(limit).map(|(key, _)| {
             let seq = at::Answer::decode(key)?.seq;
             Ok(read.require(at::Message { room, seq })?.entity(self.room.clone(), seq))

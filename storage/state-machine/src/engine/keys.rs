@@ -66,7 +66,7 @@ enum DeletedWith {
 macro_rules! keys {
     ($(
         $(#[$doc:meta])*
-        $key:ident $(<$life:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $goes:ident;
+        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident;
     )*) => {
         /// One struct for each type of key.
         pub mod at {
@@ -75,7 +75,7 @@ macro_rules! keys {
             $(
                 $(#[$doc])*
                 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-                pub struct $key $(<$life>)? {
+                pub struct $key $(<$key_lifetime>)? {
                     $(pub $field: $part,)*
                 }
             )*
@@ -84,7 +84,7 @@ macro_rules! keys {
         /// A key of any type, for code that scans the whole state.
         #[derive(Clone, Copy, PartialEq, Eq)]
         pub enum Key<'a> {
-            $($key(at::$key $(<$life>)?),)*
+            $($key(at::$key $(<$key_lifetime>)?),)*
         }
 
         impl Debug for Key<'_> {
@@ -113,7 +113,7 @@ macro_rules! keys {
                 const KIND: Kind = Kind::new($kind, stringify!($row));
             }
 
-            impl<'a> RowKey<'a> for at::$key $(<$life>)? {
+            impl<'a> RowKey<'a> for at::$key $(<$key_lifetime>)? {
                 type Row = $row;
                 const TAG: u8 = $tag;
 
@@ -141,7 +141,7 @@ macro_rules! keys {
             }
         }
 
-        const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$goes)),*];
+        const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$deleted_with)),*];
     };
 }
 
@@ -439,7 +439,9 @@ impl KeyGroup {
 
 /// Returns the key groups that are deleted with a user.
 pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = KeyGroup> {
-    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::User);
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::User);
     theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, user))
 }
 
@@ -447,13 +449,15 @@ pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = KeyGroup> {
 pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = KeyGroup> {
     let theirs = DELETED_WITH
         .iter()
-        .filter(|(_, goes)| matches!(goes, DeletedWith::Room | DeletedWith::Message));
+        .filter(|(_, deleted_with)| matches!(deleted_with, DeletedWith::Room | DeletedWith::Message));
     theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, room))
 }
 
 /// Returns the key groups that are deleted when a message is redacted.
 pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = KeyGroup> {
-    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::Message);
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
     theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, (room, seq)))
 }
 
@@ -464,14 +468,16 @@ pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> i
         <at::Thread as RowKey>::TAG,
         <at::Answer as RowKey>::TAG,
     ];
-    let theirs = DELETED_WITH.iter().filter(|(_, goes)| *goes == DeletedWith::Message);
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
     theirs.map(|(tag, _)| *tag).chain(own).map(move |tag| {
-        let place = |seq: Seq| {
+        let key_of = |seq: Seq| {
             let mut writer = Writer::new(space, tag);
             (room, seq).write_first(&mut writer);
             writer.0
         };
-        place(from)..place(to)
+        key_of(from)..key_of(to)
     })
 }
 

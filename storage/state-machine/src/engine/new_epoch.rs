@@ -67,8 +67,8 @@ impl NewEpoch {
         let range = KeyGroup::all::<at::Waiter>().range(space);
         let waiters = state.scan(&range.start, &range.end, false, BATCH_ROWS)?;
         let version = Reader { view: &*state, space }.version()?;
-        for (place, value) in &waiters {
-            let at::Waiter { lock, since } = RowKey::decode(place)?;
+        for (row_key, value) in &waiters {
+            let at::Waiter { lock, since } = RowKey::decode(row_key)?;
             let waiter = WaiterRow::from_bytes(value)?;
             if let Some(key) = &waiter.key {
                 let row: LockRow = Reader { view: &*state, space }.require(at::Lock { lock })?;
@@ -76,7 +76,7 @@ impl NewEpoch {
                 let refused = StoredResult::refused(Refusal::LockHeld { lock: row.name }, version);
                 dedup::finalize_result(state, space, waiter.caller, key, &waiting, refused)?;
             }
-            state.delete(place.clone());
+            state.delete(row_key.clone());
         }
         Ok(!waiters.is_empty())
     }
@@ -92,11 +92,11 @@ impl NewEpoch {
         }
         let from = self.records_from.get_or_insert(range.start);
         let timers = state.scan(from, &range.end, false, BATCH_ROWS)?;
-        for (place, value) in &timers {
-            let what = Expiring::Record(at::RecordTimer::decode(place)?.rev);
+        for (key, value) in &timers {
+            let what = Expiring::Record(at::RecordTimer::decode(key)?.rev);
             let at_ms = RecordTimerRow::from_bytes(value)?.expires_ms;
             state.put(at::Expiry { at_ms, what }.encode(space), ExpiryRow {}.to_bytes());
-            *from = successor(place);
+            *from = successor(key);
         }
         Ok(!timers.is_empty())
     }

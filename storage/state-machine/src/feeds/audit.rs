@@ -89,7 +89,7 @@ impl From<&AuthenticatedCaller> for Actor {
 pub(crate) struct PendingRecord {
     who: Actor,
     origin: Origin,
-    deed: AuditAction,
+    action: AuditAction,
     about: Vec<AuditDetail>,
 }
 
@@ -101,7 +101,7 @@ impl PendingRecord {
         request_id: &str,
         command: &Command,
     ) -> Result<Option<Self>, Fatal> {
-        let Some((deed, about)) = of_command(command) else {
+        let Some((action, about)) = of_command(command) else {
             return Ok(None);
         };
         let by_node = who.is_root() && request_id == INTERNAL_REQUEST_ID;
@@ -111,7 +111,7 @@ impl PendingRecord {
         Ok(Some(Self {
             who: who.into(),
             origin: Origin::read(request_id),
-            deed,
+            action,
             about,
         }))
     }
@@ -137,7 +137,7 @@ impl PendingRecord {
         let record = Record {
             by,
             origin: self.origin,
-            deed: self.deed,
+            deed: self.action,
             about: self.about,
             end: AuditResult::Done,
             times: 1,
@@ -273,26 +273,26 @@ impl Rules for KeepAudit {
             return Err(PrivilegedAction::WriteAudit.into());
         }
         context.check_conditions(None)?;
-        let mut places = cursors(&*context.state, context.space)?;
-        let known = places.iter().position(|(node, _)| *node == self.node);
+        let mut all_cursors = cursors(&*context.state, context.space)?;
+        let known = all_cursors.iter().position(|(node, _)| *node == self.node);
         match (self.position, known) {
             (None, None) => {}
-            (None, Some(known)) => drop(places.remove(known)),
+            (None, Some(known)) => drop(all_cursors.remove(known)),
             (Some(_), None) => {
                 let now = Position::after(context.system.epoch, context.space, context.system.revision);
-                places.push((self.node, now));
+                all_cursors.push((self.node, now));
             }
             (Some(position), Some(known)) => {
                 journal::check_cursor(context, position)?;
-                let before = &mut places[known].1;
+                let before = &mut all_cursors[known].1;
                 if journal::sort_key(*before) < journal::sort_key(position) {
                     *before = position;
                 }
             }
         }
-        match places.is_empty() {
+        match all_cursors.is_empty() {
             true => context.state.delete(at::Auditors {}.encode(context.space)),
-            false => context.put_invisible(at::Auditors {}, &AuditorsRow { cursors: places }),
+            false => context.put_invisible(at::Auditors {}, &AuditorsRow { cursors: all_cursors }),
         }
         Ok(Applied::new(Swept { more: false }))
     }

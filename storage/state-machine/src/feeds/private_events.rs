@@ -94,8 +94,8 @@ pub(crate) fn at_revision<V: View + ?Sized>(
     user: UserId,
     rev: Revision,
 ) -> Result<Vec<PrivateEvent>, Fatal> {
-    let place = |rev| at::Own { user, rev, index: 0 }.encode(read.space);
-    let (from, to) = (place(rev), place(Revision(rev.0 + 1)));
+    let key_of = |rev| at::Own { user, rev, index: 0 }.encode(read.space);
+    let (from, to) = (key_of(rev), key_of(Revision(rev.0 + 1)));
     let rows = read.view.scan(&from, &to, false, usize::MAX)?;
     rows.iter()
         .map(|(_, value)| Ok(PrivateEventRow::from_bytes(value)?.what))

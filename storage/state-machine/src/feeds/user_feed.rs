@@ -205,9 +205,13 @@ impl TypedQuery for GetFeed<'_> {
         };
         let found = steps(read, system, page, &single_user)?;
         let JournalSteps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
-        let mut news: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
-        drop_before_join(read, who, &mut news)?;
-        Ok(FeedPage { news, next, more })
+        let mut events: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
+        drop_before_join(read, who, &mut events)?;
+        Ok(FeedPage {
+            news: events,
+            next,
+            more,
+        })
     }
 }
 
@@ -239,10 +243,10 @@ fn check<V: View + ?Sized>(
 fn drop_before_join<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
-    news: &mut Vec<FeedEvent>,
+    events: &mut Vec<FeedEvent>,
 ) -> Result<(), Fatal> {
     let mut joined: BTreeMap<RoomId, Option<Revision>> = BTreeMap::new();
-    for one in news.iter() {
+    for one in events.iter() {
         if let Recipients::Members(room) = one.to
             && !joined.contains_key(&room)
         {
@@ -250,7 +254,7 @@ fn drop_before_join<V: View + ?Sized>(
             joined.insert(room, member.map(|member| member.joined_rev.0));
         }
     }
-    news.retain(|one| match (one.to, &one.body) {
+    events.retain(|one| match (one.to, &one.body) {
         (Recipients::Members(room), FeedEventBody::Room { .. } | FeedEventBody::Receipt { .. }) => {
             joined[&room].is_some_and(|joined| one.position.revision > joined)
         }
@@ -327,15 +331,19 @@ fn steps<V: View + ?Sized>(
         for touched in change.touched {
             let end = first + index_count(&touched);
             if end > seen {
-                let place = |index: u32| Position {
+                let position_of = |index: u32| Position {
                     revision: rev,
                     index: if index == all { Position::WHOLE } else { index },
                     ..now
                 };
-                let news = teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
-                    place(first + unit)
+                let events = teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
+                    position_of(first + unit)
                 })?;
-                steps.push(JournalStep { rev, touched, news });
+                steps.push(JournalStep {
+                    rev,
+                    touched,
+                    news: events,
+                });
                 if let Some(next) = teller.stopped {
                     return Ok(Some(JournalSteps {
                         steps,
@@ -500,10 +508,10 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
         self.event_count >= EVENTS_MAX || self.bytes >= BYTES_MAX
     }
 
-    fn add(&mut self, news: &mut Vec<FeedEvent>, one: FeedEvent) {
+    fn add(&mut self, events: &mut Vec<FeedEvent>, one: FeedEvent) {
         self.event_count += 1;
         self.bytes += one.bytes();
-        news.push(one);
+        events.push(one);
     }
 
     fn name(&mut self, room: RoomId) -> Result<Option<String>, Fatal> {
@@ -535,25 +543,25 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
     }
 
     /// Builds the audience's events for one journal item. An item uses one or more values of a position's `index`, and
-    /// the first `skip` of those are left out. `place(n)` returns the position after `n` of them.
+    /// the first `skip` of those are left out. `position_of(n)` returns the position after `n` of them.
     fn build(
         &mut self,
         rev: Revision,
         touched: Touched,
         skip: u32,
         audience: &dyn Audience,
-        place: impl Fn(u32) -> Position,
+        position_of: impl Fn(u32) -> Position,
     ) -> Result<Vec<FeedEvent>, Fatal> {
-        let mut news = Vec::new();
+        let mut events = Vec::new();
         let has_room = |room| audience.has_room(room) || self.joined.contains(&room);
         match touched {
             Touched::Messages { room, first, last } if has_room(room) => {
                 let Some(name) = self.name(room)? else {
-                    return Ok(news);
+                    return Ok(events);
                 };
                 for (unit, seq) in (skip..).zip(first.0 + u64::from(skip)..=last.0) {
                     if self.may_cut && self.is_full() {
-                        self.stopped = Some(place(unit));
+                        self.stopped = Some(position_of(unit));
                         break;
                     }
                     let seq = Seq(seq);
@@ -562,7 +570,10 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     };
                     let change = RoomChangeBody::Message(Box::new(row.entity(name.clone(), seq)));
                     let room_name = name.clone();
-                    self.add(&mut news, FeedEvent::of_room(place(unit + 1), room, room_name, change));
+                    self.add(
+                        &mut events,
+                        FeedEvent::of_room(position_of(unit + 1), room, room_name, change),
+                    );
                 }
             }
             Touched::Edited { room, .. }
@@ -572,47 +583,47 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 if has_room(room) =>
             {
                 let Some(name) = self.name(room)? else {
-                    return Ok(news);
+                    return Ok(events);
                 };
                 if let Some(change) = feed_event_at(self.read, room, &name, rev)? {
-                    self.add(&mut news, FeedEvent::of_room(place(1), room, name, change));
+                    self.add(&mut events, FeedEvent::of_room(position_of(1), room, name, change));
                 }
             }
             // When a very large room is deleted, the journal has no `Left` item for each member. So send one event to
             // all members.
             Touched::RoomDeleted { room } if has_room(room) => {
                 if let Some(gone) = self.read.row(at::GoneRoom { room })? {
-                    let (position, to) = (place(1), Recipients::Members(room));
+                    let (position, to) = (position_of(1), Recipients::Members(room));
                     let body = FeedEventBody::Own(PrivateEvent::Left { room: gone.name });
-                    self.add(&mut news, FeedEvent { position, to, body });
+                    self.add(&mut events, FeedEvent { position, to, body });
                 }
             }
             Touched::Joined { room, user } if audience.has_user(user) => {
                 // Skip this join if the user has left and joined again since. The later join has its own event.
                 let is_present = |member: &Membership| member.row.joined_rev.0 == rev;
                 if Membership::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
-                    && let Some(joined) = FeedEvent::for_join(self.read, place(1), room, user)?
+                    && let Some(joined) = FeedEvent::for_join(self.read, position_of(1), room, user)?
                 {
                     self.joined.insert(room);
-                    self.add(&mut news, joined);
+                    self.add(&mut events, joined);
                 }
             }
             Touched::Receipt { room, user } => {
                 let hears = audience.has_user(user);
                 let follows = has_room(room) && self.shares_receipts(room)?;
                 if !hears && !follows {
-                    return Ok(news);
+                    return Ok(events);
                 }
                 let Some(member) = Membership::of(self.read, room, user)? else {
-                    return Ok(news);
+                    return Ok(events);
                 };
                 if follows && skip == 0 {
-                    self.add(&mut news, member.receipt(place(1), room));
+                    self.add(&mut events, member.receipt(position_of(1), room));
                 }
                 // If the user has joined again since, the event for that join carries the unread counts.
                 if hears && member.row.joined_rev.0 <= rev {
-                    let unread = member.unread(self.read, place(2), room)?;
-                    self.add(&mut news, unread);
+                    let unread = member.unread(self.read, position_of(2), room)?;
+                    self.add(&mut events, unread);
                 }
             }
             Touched::User { user } => {
@@ -623,9 +634,9 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     };
                     let profile = Arc::new(profile);
                     for listener in self.sharing_a_room(user, audience)? {
-                        let (position, to) = (place(1), Recipients::User(listener));
+                        let (position, to) = (position_of(1), Recipients::User(listener));
                         let body = FeedEventBody::Profile(Arc::clone(&profile));
-                        self.add(&mut news, FeedEvent { position, to, body });
+                        self.add(&mut events, FeedEvent { position, to, body });
                     }
                 }
             }
@@ -635,8 +646,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                         && ReadState::of(&member.tail, &member.row).read < seq
                         && member.row.joined_rev.0 <= rev
                     {
-                        let unread = member.unread(self.read, place(1), room)?;
-                        self.add(&mut news, unread);
+                        let unread = member.unread(self.read, position_of(1), room)?;
+                        self.add(&mut events, unread);
                     }
                 }
             }
@@ -656,18 +667,18 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     .into_iter()
                     .filter(mine)
                 {
-                    let (position, to) = (place(0), Recipients::User(user));
+                    let (position, to) = (position_of(0), Recipients::User(user));
                     let body = FeedEventBody::Own(own);
-                    self.add(&mut news, FeedEvent { position, to, body });
+                    self.add(&mut events, FeedEvent { position, to, body });
                 }
                 // Only the last of these events advances the position. A client that resumes before the last one gets
                 // all of them again.
-                if let Some(last) = news.last_mut() {
-                    last.position = place(1);
+                if let Some(last) = events.last_mut() {
+                    last.position = position_of(1);
                 }
             }
             _ => {}
         }
-        Ok(news)
+        Ok(events)
     }
 }

@@ -78,8 +78,8 @@ impl Rules for BanUser {
         let room = found.room;
         let ResolvedUser { id: user, name, .. } = read.require_user(&user)?;
         let member = read.member(room, user, &name)?;
-        let place = at::Ban { room, user };
-        let now = read.row(place)?;
+        let key = at::Ban { room, user };
+        let now = read.row(key)?;
         RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_ban(member.map(|member| member.role))?;
         if ban.is_none() && now.is_none() {
             return Err(Refusal::NotBanned {
@@ -101,7 +101,7 @@ impl Rules for BanUser {
         }
         let is_banned = ban.is_some();
         match ban {
-            None => context.delete(place),
+            None => context.delete(key),
             Some(NewBan { until_ms, reason }) => {
                 let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
                 let row = BanRow {
@@ -112,7 +112,7 @@ impl Rules for BanUser {
                     expires_ms: left_ms.map(|left| context.now_ms().saturating_add(left)),
                     rev: context.rev,
                 };
-                context.put(place, &row);
+                context.put(key, &row);
                 if !found.has_bans.0 {
                     let has_bans = Since(true);
                     context.put(at::RoomName { name: &room_name }, &RoomNameRow { has_bans, ..found });

@@ -62,8 +62,8 @@ impl Rules for ReportMessage {
         read.check_room_access(&context.caller, &room_name, &found)?;
         context.check_conditions(Some(message.rev))?;
         let (room, user) = (found.room, context.caller.id);
-        let place = at::Reported { room, seq, user };
-        if read.row(place)?.is_none() {
+        let key = at::Reported { room, seq, user };
+        if read.row(key)?.is_none() {
             let row = ReportRow {
                 room,
                 room_name,
@@ -73,7 +73,7 @@ impl Rules for ReportMessage {
                 at_ms: context.wall_ms,
             };
             let rev = context.rev;
-            context.put(place, &ReportedRow {});
+            context.put(key, &ReportedRow {});
             context.put(at::Report { rev }, &row);
             context.touch(Touched::Report { rev });
         }

@@ -102,11 +102,11 @@ pub(crate) fn record_hour<V: View>(
 /// Returns the last revision before the hour that contains `time_ms`. Returns 0 if that hour is earlier than the first
 /// recorded one.
 fn older_than<V: View + ?Sized>(read: &Reader<'_, V>, time_ms: u64) -> Result<Revision, Fatal> {
-    let (hour, place) = (time_ms / HOUR_MS, |hour| at::Hour { hour }.encode(read.space));
-    if read.view.scan(&place(0), &place(hour + 1), false, 1)?.is_empty() {
+    let (hour, key_of) = (time_ms / HOUR_MS, |hour| at::Hour { hour }.encode(read.space));
+    if read.view.scan(&key_of(0), &key_of(hour + 1), false, 1)?.is_empty() {
         return Ok(Revision(0));
     }
-    match read.view.scan(&place(hour), &place(u64::MAX), false, 1)?.pop() {
+    match read.view.scan(&key_of(hour), &key_of(u64::MAX), false, 1)?.pop() {
         Some((_, value)) => Ok(HourRow::from_bytes(&value)?.after),
         // Nothing has changed since that hour began, so every revision is older.
         None => Ok(Revision(u64::MAX)),
@@ -243,8 +243,8 @@ fn remove_messages<V: View>(
     first: Seq,
     to: Seq,
 ) -> Result<MessageRow, Fatal> {
-    let place = |seq| at::Message { room, seq }.encode(context.space);
-    let rows = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
+    let key_of = |seq| at::Message { room, seq }.encode(context.space);
+    let rows = context.state.scan(&key_of(first), &key_of(to), false, usize::MAX)?;
     let (mut last, mut first_rev) = (None, None);
     for (key, value) in rows {
         let seq = at::Message::decode(&key)?.seq;
@@ -267,8 +267,8 @@ fn remove_messages<V: View>(
     }
     // Delete the removed threads' `LastAnswer` rows one by one. They are keyed by the last reply, which may lie outside
     // the removed range.
-    let place = |seq| at::Thread { room, seq }.encode(context.space);
-    let threads = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
+    let key_of = |seq| at::Thread { room, seq }.encode(context.space);
+    let threads = context.state.scan(&key_of(first), &key_of(to), false, usize::MAX)?;
     let last_answers: BTreeSet<Seq> = threads
         .iter()
         .map(|(_, value)| Ok(ThreadRow::from_bytes(value)?.last_seq()))
@@ -297,10 +297,10 @@ fn remove_events<V: View>(
     from: Revision,
     to: Revision,
 ) -> Result<(), Fatal> {
-    let place = |rev| at::Feed { room, rev, index: 0 }.encode(context.space);
+    let key_of = |rev| at::Feed { room, rev, index: 0 }.encode(context.space);
     let rows = context
         .state
-        .scan(&place(from), &place(to), false, EVENTS_REMOVED_MAX)?;
+        .scan(&key_of(from), &key_of(to), false, EVENTS_REMOVED_MAX)?;
     for (key, value) in rows {
         if FeedRow::from_bytes(&value)?.body.seq().is_some() {
             context.delete(at::Feed::decode(&key)?);

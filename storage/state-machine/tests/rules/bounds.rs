@@ -47,7 +47,7 @@ fn read_feed(world: &World, feed_query: FeedQuery, user: &str, after: Revision) 
         assert!(page.news.len() < 256 + 300, "{}", page.news.len());
         // Skip profile events, because the two feed queries report them differently.
         let is_comparable =
-            |news: &FeedEvent| !matches!(news.body, FeedEventBody::Profile(_) | FeedEventBody::AllProfiles);
+            |event: &FeedEvent| !matches!(event.body, FeedEventBody::Profile(_) | FeedEventBody::AllProfiles);
         received.extend(page.news.into_iter().filter(is_comparable));
         assert_ne!(page.next, position, "the position must advance");
         position = page.next;
@@ -121,8 +121,8 @@ fn a_member_who_rejoins_starts_with_the_room_summary() {
     apply_ok(&mut world, &[member(true)]);
     apply_ok(&mut world, &say(1));
     for feed_query in [World::user_feed as FeedQuery, World::user_feed_by_rooms] {
-        let news = read_feed(&world, feed_query, "a", begun);
-        let received = news.iter().map(|news| match &news.body {
+        let events = read_feed(&world, feed_query, "a", begun);
+        let received = events.iter().map(|event| match &event.body {
             FeedEventBody::Joined { .. } => "joined",
             FeedEventBody::Own(_) => "left",
             FeedEventBody::Room { .. } => "message",
@@ -161,7 +161,7 @@ fn members_beyond_the_limit_also_learn_of_a_room_deletion() {
         for feed_query in [World::user_feed as FeedQuery, World::user_feed_by_rooms] {
             let page = feed_query(&world, Caller::User(user.clone()), begun).answer.unwrap();
             let left = FeedEventBody::Own(PrivateEvent::Left { room: "big".to_owned() });
-            let received = page.news.into_iter().map(|news| news.body);
+            let received = page.news.into_iter().map(|event| event.body);
             assert_eq!(
                 received
                     .filter(|body| *body != FeedEventBody::AllProfiles)

@@ -175,9 +175,9 @@ proptest! {
                     Step::Wait { ms } => meta.elapsed_ms += ms,
                 }
             }
-            for (place, outcome) in world.entry(meta, &commands).into_iter().enumerate() {
+            for (index, outcome) in world.entry(meta, &commands).into_iter().enumerate() {
                 if let Response::Taken(taken) = outcome.response.unwrap() {
-                    members.receive(takers[&place], taken.deliveries);
+                    members.receive(takers[&index], taken.deliveries);
                 }
             }
         }

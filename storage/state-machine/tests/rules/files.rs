@@ -100,8 +100,8 @@ fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
     let mut world = furnished(1, 600);
     run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
     for at_ms in [0, UNREFERENCED_TTL_MS] {
-        let mut life = NewEpoch::at(1_800_000_000_000_000);
-        while let Some(changes) = life.next(&world.memory).unwrap() {
+        let mut new_epoch = NewEpoch::at(1_800_000_000_000_000);
+        while let Some(changes) = new_epoch.next(&world.memory).unwrap() {
             world.memory.write(changes);
         }
         assert_eq!(stored_contents(&world).len(), 600);

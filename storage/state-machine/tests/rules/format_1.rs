@@ -57,25 +57,25 @@ fn rows_answer_as_they_did() {
 #[test]
 fn commands_do_what_they_did() {
     let mut world = World::default();
-    let mut told = String::new();
+    let mut text = String::new();
     for (id, payload) in entries() {
         let packed = PackedEntry::decode(&payload).unwrap();
-        writeln!(told, "{id} at={}", packed.meta.elapsed_ms).unwrap();
+        writeln!(text, "{id} at={}", packed.meta.elapsed_ms).unwrap();
         for outcome in world.entry(packed.meta, &envelopes(&packed)) {
             for line in show::outcome(&outcome, false) {
-                writeln!(told, "  {line}").unwrap();
+                writeln!(text, "  {line}").unwrap();
             }
         }
     }
     let differences =
-        diff_against_file(&file("applied.txt"), &told) + &diff_against_file(&file("answers.txt"), &answers(world));
+        diff_against_file(&file("applied.txt"), &text) + &diff_against_file(&file("answers.txt"), &answers(world));
     assert_same(&differences);
 }
 
 /// A command that is repeated with its idempotency key is answered from the row that the old build stored.
 #[test]
 fn old_idempotency_keys_are_replayed() {
-    let mut told = String::new();
+    let mut text = String::new();
     for (_, payload) in entries() {
         let packed = PackedEntry::decode(&payload).unwrap();
         for envelope in envelopes(&packed) {
@@ -84,7 +84,7 @@ fn old_idempotency_keys_are_replayed() {
             };
             let outcome = stored().apply(packed.meta, &envelope);
             writeln!(
-                told,
+                text,
                 "{}: {}",
                 idempotency.key,
                 show::outcome(&outcome, false).join("; ")
@@ -92,16 +92,16 @@ fn old_idempotency_keys_are_replayed() {
             .unwrap();
         }
     }
-    assert_same(&diff_against_file(&file("keys.txt"), &told));
+    assert_same(&diff_against_file(&file("keys.txt"), &text));
 }
 
 /// Decodes the outcomes that a leader of the old build would send to a follower of this build.
 #[test]
 fn outcomes_decode_as_recorded() {
-    let mut told = String::new();
+    let mut output = String::new();
     for line in text("outcomes.txt").lines().filter(|line| !line.starts_with(' ')) {
         let outcome = Outcome::decode(&hex::decode(line).unwrap()).unwrap();
-        writeln!(told, "{line}\n  {}", show::outcome(&outcome, false).join("; ")).unwrap();
+        writeln!(output, "{line}\n  {}", show::outcome(&outcome, false).join("; ")).unwrap();
     }
-    assert_same(&diff_against_file(&file("outcomes.txt"), &told));
+    assert_same(&diff_against_file(&file("outcomes.txt"), &output));
 }

@@ -96,8 +96,8 @@ fn furnished() -> World {
 
 pub(crate) fn begin_new_epoch(world: &World, begins_us: u64) -> World {
     let mut memory = world.memory.clone();
-    let mut life = NewEpoch::at(begins_us);
-    while let Some(changes) = life.next(&memory.snapshot()).unwrap() {
+    let mut new_epoch = NewEpoch::at(begins_us);
+    while let Some(changes) = new_epoch.next(&memory.snapshot()).unwrap() {
         memory.write(changes);
     }
     World::from_memory(memory)

@@ -116,12 +116,12 @@ impl Follower {
         let page = world.user_feed(caller.clone(), self.position).answer.unwrap();
         assert!(!page.more);
         // Resuming after any event must return exactly the remaining events.
-        for (n, news) in page.news.iter().enumerate() {
-            let rest = world.user_feed(caller.clone(), news.position).answer.unwrap();
+        for (n, event) in page.news.iter().enumerate() {
+            let rest = world.user_feed(caller.clone(), event.position).answer.unwrap();
             assert_eq!((&rest.news[..], rest.next), (&page.news[n + 1..], page.next));
         }
-        for news in page.news {
-            self.receive(news.body);
+        for event in page.news {
+            self.receive(event.body);
         }
         self.position = page.next;
     }
@@ -191,10 +191,10 @@ fn unread_of(world: &World, caller: &Caller, renamed: bool) -> BTreeMap<String, 
 }
 
 /// Groups feed events by room, keeping their order. Private events are listed under the empty name.
-pub(crate) fn by_room(news: &[FeedEvent]) -> BTreeMap<String, Vec<String>> {
+pub(crate) fn by_room(events: &[FeedEvent]) -> BTreeMap<String, Vec<String>> {
     let mut received: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for news in news {
-        let room = match &news.body {
+    for event in events {
+        let room = match &event.body {
             FeedEventBody::Room { room, .. } => room.as_str(),
             FeedEventBody::Joined { summary, .. } => summary.room.room.as_str(),
             // Skip these kinds of events, because a reader that is behind gets only the latest event of each such kind.
@@ -209,7 +209,7 @@ pub(crate) fn by_room(news: &[FeedEvent]) -> BTreeMap<String, Vec<String>> {
         received
             .entry(room.to_owned())
             .or_default()
-            .push(format!("{:?}", news.body));
+            .push(format!("{:?}", event.body));
     }
     received
 }
@@ -580,9 +580,9 @@ proptest! {
             let there = rooms_of(&world, caller.clone());
             prop_assert_eq!(reader.rooms.keys().cloned().collect::<Vec<_>>(), there);
             let unread = unread_of(&world, &caller, renamed);
-            for news in [late.news, later.news] {
+            for events in [late.news, later.news] {
                 let mut again = Follower { rooms: reader.first.clone(), ..reader.clone() };
-                news.into_iter().for_each(|news| again.receive(news.body));
+                events.into_iter().for_each(|event| again.receive(event.body));
                 prop_assert_eq!(again.unread(renamed), unread.clone(), "{} catches up", name);
             }
             prop_assert_eq!(reader.unread(renamed), unread, "{}", name);

@@ -76,8 +76,8 @@ fn check(steps: &[(u64, Step)]) -> usize {
         now_ms += later_ms;
         let before = get_lock(&world);
         let held = holders(&before);
-        let chosen = |place: usize| held.get(place % held.len().max(1));
-        let chosen_token = |place| chosen(place).map_or(0, |holder| token(holder.token));
+        let chosen = |index: usize| held.get(index % held.len().max(1));
+        let chosen_token = |index| chosen(index).map_or(0, |holder| token(holder.token));
         let line = match *step {
             Step::Ask {
                 shares,
@@ -89,8 +89,8 @@ fn check(steps: &[(u64, Step)]) -> usize {
                 let verb = if shares { "share" } else { "lock" };
                 format!("{verb} l {n} ttl={ttl_ms} wait={wait_ms} waiter={n} node={node}")
             }
-            Step::Renew(place) => format!("renew l r{}", chosen_token(place)),
-            Step::Release(place) => format!("release l r{}", chosen_token(place)),
+            Step::Renew(index) => format!("renew l r{}", chosen_token(index)),
+            Step::Release(index) => format!("release l r{}", chosen_token(index)),
             Step::Abandon(ago) => format!("abandon l {}", n.saturating_sub(ago)),
             Step::DropWaiters(node) => format!("drop-waiters {node}"),
             Step::Break => "break l why".to_owned(),
@@ -113,7 +113,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
 
         for lost in held.iter().filter(|old| holds.iter().all(|new| new.token != old.token)) {
             let is_meant = match *step {
-                Step::Release(place) => chosen(place) == Some(lost),
+                Step::Release(index) => chosen(index) == Some(lost),
                 Step::Abandon(ago) => n.saturating_sub(ago) == number(&lost.owner),
                 Step::Break => true,
                 _ => false,

@@ -133,7 +133,7 @@ pub(crate) fn changes(changes: &RoomChanges) -> Vec<String> {
 }
 
 pub(crate) fn user_feed(page: &FeedPage) -> Vec<String> {
-    let said = |news: &FeedEvent| match &news.body {
+    let said = |feed_event: &FeedEvent| match &feed_event.body {
         FeedEventBody::Room { room, change } => match change {
             RoomChangeBody::Message(message) => format!("{room} {}", self::message(message)),
             RoomChangeBody::Edited(message) => format!("{room} edited {}", self::message(message)),
@@ -154,7 +154,7 @@ pub(crate) fn user_feed(page: &FeedPage) -> Vec<String> {
     let lines = page
         .news
         .iter()
-        .map(|news| format!("{}: {}", news.position, said(news)));
+        .map(|feed_event| format!("{}: {}", feed_event.position, said(feed_event)));
     let next = format!("next {}{}", page.next, if page.more { " …" } else { "" });
     lines.chain([next]).collect()
 }
@@ -410,7 +410,7 @@ pub(crate) fn record((position, at_ms, record): &(Position, u64, Record)) -> Str
     let Record {
         by,
         origin,
-        deed,
+        deed: action,
         about,
         end,
         times,
@@ -419,7 +419,7 @@ pub(crate) fn record((position, at_ms, record): &(Position, u64, Record)) -> Str
     let by = by.unwrap_or_else(|| "nobody".to_owned());
     let mut line = format!(
         "{position} at={at_ms} {} {end:?} by {by} from {:?} {about:?}",
-        deed.name(),
+        action.name(),
         origin.to_string()
     );
     optional(&mut line, "times", Some(times).filter(|times| **times != 1));

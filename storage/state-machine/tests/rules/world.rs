@@ -80,26 +80,26 @@ impl World {
     /// Reads the caller's feed after a position from the journal, as a node does.
     pub(crate) fn user_feed(&self, caller: Caller, after: Position) -> QueryResult<FeedPage> {
         let (through, user, rooms) = self.memberships(&caller);
-        let news = GetFeed {
+        let query = GetFeed {
             user,
             after,
             through,
             rooms: &rooms,
         };
-        self.query(caller, news)
+        self.query(caller, query)
     }
 
     /// Like `user_feed`, but reads the rooms instead of the journal of changes, as a node does for a client that is far
     /// behind.
     pub(crate) fn user_feed_by_rooms(&self, caller: Caller, after: Position) -> QueryResult<FeedPage> {
         let (through, user, rooms) = self.memberships(&caller);
-        let news = GetFeedByRooms {
+        let query = GetFeedByRooms {
             user,
             after,
             through,
             rooms: &rooms,
         };
-        self.query(caller, news)
+        self.query(caller, query)
     }
 
     fn memberships(&self, caller: &Caller) -> (Revision, UserId, Vec<RoomId>) {

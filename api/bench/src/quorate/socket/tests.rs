@@ -75,10 +75,10 @@ async fn responses_are_matched_to_requests_in_any_order() {
             asked.push(next(&mut stream).await.unwrap()["id"].clone());
         }
         stream.send(Message::Ping("still there?".into())).await.unwrap();
-        for (place, id) in asked.iter().enumerate().rev() {
-            let answer = match place {
+        for (index, id) in asked.iter().enumerate().rev() {
+            let answer = match index {
                 1 => json!({"type": "error", "id": id, "problem": {"code": "overloaded", "status": 429}}),
-                _ => json!({"type": "sent", "id": id, "seq": place}),
+                _ => json!({"type": "sent", "id": id, "seq": index}),
             };
             stream.send(Message::text(answer.to_string())).await.unwrap();
         }

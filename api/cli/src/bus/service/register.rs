@@ -105,9 +105,9 @@ impl Register {
         mut health: InstanceHealth,
         printer: &Printer,
     ) -> std::convert::Infallible {
-        let (mut told, mut failing) = (None, false);
+        let (mut reported, mut failing) = (None, false);
         loop {
-            if told.replace(health) != Some(health) {
+            if reported.replace(health) != Some(health) {
                 let state = json!({ "service": self.service, "instance": self.instance(), "health": health });
                 // Print without waiting, so that blocked output cannot take the instance out of service.
                 let text = format!("{} of {} is {}", self.instance(), self.service, health.as_str());

@@ -436,11 +436,14 @@ async fn an_annotation_makes_threads() {
     store.state.lock().expect("no test panics while holding it").refuse_from = None;
     import_it().await.expect("the import resumes");
     let state = store.state.lock().expect("no test panics while holding it");
-    let told = state
+    let reported = state
         .messages
         .iter()
         .filter_map(|message| Some((message.seq, message.thread?)));
-    assert_eq!(told.collect::<Vec<_>>(), [(5, 4), (6, 4), (13, 4), (15, 4), (22, 21)]);
+    assert_eq!(
+        reported.collect::<Vec<_>>(),
+        [(5, 4), (6, 4), (13, 4), (15, 4), (22, 21)]
+    );
 }
 
 /// irssi names its files after the channel, and writes the date inside the log.

@@ -57,8 +57,8 @@ struct Code {
 impl Bits<'_> {
     fn take(&mut self, count: usize) -> Option<usize> {
         let mut value = 0;
-        for place in 0..count {
-            value |= usize::from(self.stream.get(self.at / 8)? >> (self.at % 8) & 1) << place;
+        for index in 0..count {
+            value |= usize::from(self.stream.get(self.at / 8)? >> (self.at % 8) & 1) << index;
             self.at += 1;
         }
         Some(value)

@@ -60,15 +60,15 @@ pub struct EventReceiver {
 impl EventReceiver {
     /// Waits for the next batch. Returns `None` if the queue is closed.
     pub async fn recv(&mut self) -> Option<EventBatch> {
-        let told = self.channel.recv().await?;
-        self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
-        Some(told)
+        let batch = self.channel.recv().await?;
+        self.bytes.fetch_sub(batch.bytes, Ordering::Relaxed);
+        Some(batch)
     }
 
     pub fn try_recv(&mut self) -> Result<EventBatch, TryRecvError> {
-        let told = self.channel.try_recv()?;
-        self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
-        Ok(told)
+        let batch = self.channel.try_recv()?;
+        self.bytes.fetch_sub(batch.bytes, Ordering::Relaxed);
+        Ok(batch)
     }
 }
 
@@ -80,14 +80,14 @@ struct EventSender {
 
 impl EventSender {
     /// Queues the batch. Returns `false` if the listener has disconnected or the batch does not fit.
-    fn try_send(&self, told: &EventBatch) -> bool {
+    fn try_send(&self, batch: &EventBatch) -> bool {
         let waits = self.bytes.load(Ordering::Relaxed);
-        let fits = waits == 0 || waits + told.bytes <= QUEUE_BYTES_MAX;
-        if !fits || told.bytes > STEP_BYTES_MAX {
+        let fits = waits == 0 || waits + batch.bytes <= QUEUE_BYTES_MAX;
+        if !fits || batch.bytes > STEP_BYTES_MAX {
             return false;
         }
-        self.bytes.fetch_add(told.bytes, Ordering::Relaxed);
-        self.channel.try_send(told.clone()).is_ok()
+        self.bytes.fetch_add(batch.bytes, Ordering::Relaxed);
+        self.channel.try_send(batch.clone()).is_ok()
     }
 }
 
@@ -210,7 +210,7 @@ impl Index {
         let mut listens = false;
         for (user, known) in &mut self.users {
             let had = !known.senders.is_empty();
-            known.senders.retain(|ear| !ear.channel.is_closed());
+            known.senders.retain(|sender| !sender.channel.is_closed());
             listens |= !known.senders.is_empty();
             if had && known.senders.is_empty() {
                 deaf.push(*user);
@@ -227,7 +227,7 @@ impl Index {
         let (sender, receiver) = mpsc::channel(STEPS_MAX);
         let bytes = Arc::new(AtomicUsize::new(0));
         let known = self.users.get_mut(&user).expect("a user is added before listening");
-        known.senders.retain(|ear| !ear.channel.is_closed());
+        known.senders.retain(|listener| !listener.channel.is_closed());
         known.senders.push(EventSender {
             channel: sender,
             bytes: Arc::clone(&bytes),
@@ -271,7 +271,7 @@ impl Index {
         let mut rooms: Vec<(Revision, RoomId)> = rooms
             .iter()
             .filter_map(|room| Some((self.rooms.get(room)?.message, *room)))
-            .filter(|place| behind.is_none_or(|behind| *place < behind))
+            .filter(|position| behind.is_none_or(|behind| *position < behind))
             .collect();
         if rooms.len() > limit {
             rooms.select_nth_unstable_by(limit, |one, other| other.cmp(one));
@@ -292,25 +292,30 @@ impl Index {
             next,
             ..
         } = found;
-        for JournalStep { rev, touched, news } in steps {
+        for JournalStep {
+            rev,
+            touched,
+            news: feed_events,
+        } in steps
+        {
             self.update(rev, touched);
             if let Touched::Left { room, user } = touched
-                && let Some(place) = leaving.iter().position(|left| *left == (room, user))
+                && let Some(index) = leaving.iter().position(|left| *left == (room, user))
             {
-                leaving.swap_remove(place);
+                leaving.swap_remove(index);
             }
             // A change usually has one event for one audience.
-            let mut news = news.into_iter().peekable();
+            let mut feed_events = feed_events.into_iter().peekable();
             let mut profile: Option<(Arc<User>, EncodedEvent)> = None;
-            while let Some(first) = news.next() {
+            while let Some(first) = feed_events.next() {
                 let to = first.to;
-                let same = std::iter::from_fn(|| news.next_if(|next| next.to == to));
-                let write = |news: FeedEvent| match (&news.body, &profile) {
+                let same = std::iter::from_fn(|| feed_events.next_if(|next| next.to == to));
+                let write = |feed_event: FeedEvent| match (&feed_event.body, &profile) {
                     // Encode a profile only once for all its listeners.
                     (FeedEventBody::Profile(user), Some((same, written))) if Arc::ptr_eq(user, same) => {
                         Some(written.clone())
                     }
-                    _ => (self.encode)(news),
+                    _ => (self.encode)(feed_event),
                 };
                 let user = match &first.body {
                     FeedEventBody::Profile(user) => Some(Arc::clone(user)),
@@ -318,12 +323,12 @@ impl Index {
                 };
                 let events: Vec<EncodedEvent> = std::iter::once(first).chain(same).filter_map(write).collect();
                 profile = user.zip(events.first().cloned());
-                let told = EventBatch {
+                let batch = EventBatch {
                     bytes: events.iter().map(|event| event.data.len()).sum(),
                     events: Arc::new(events),
                     is_ephemeral: false,
                 };
-                self.emit(to, &told, &leaving);
+                self.emit(to, &batch, &leaving);
             }
             if let Touched::RoomDeleted { room } = touched {
                 // Remove the room's listeners, but keep the room in each member's list of rooms. A member who
@@ -376,8 +381,8 @@ impl Index {
         let Some(known) = self.users.get_mut(&user) else {
             return;
         };
-        if let Err(place) = known.rooms.binary_search(&room) {
-            Arc::make_mut(&mut known.rooms).insert(place, room);
+        if let Err(index) = known.rooms.binary_search(&room) {
+            Arc::make_mut(&mut known.rooms).insert(index, room);
             self.weight += 1;
             if !known.senders.is_empty() {
                 self.listeners.entry(room).or_default().insert(user);
@@ -389,8 +394,8 @@ impl Index {
         let Some(known) = self.users.get_mut(&user) else {
             return;
         };
-        if let Ok(place) = known.rooms.binary_search(&room) {
-            Arc::make_mut(&mut known.rooms).remove(place);
+        if let Ok(index) = known.rooms.binary_search(&room) {
+            Arc::make_mut(&mut known.rooms).remove(index);
             self.weight -= 1;
             self.drop_listener(room, user);
         }
@@ -398,7 +403,7 @@ impl Index {
 
     /// Returns all users who are listening.
     pub(crate) fn present(&self) -> Vec<UserId> {
-        let here = |known: &IndexedUser| known.senders.iter().any(|ear| !ear.channel.is_closed());
+        let here = |known: &IndexedUser| known.senders.iter().any(|sender| !sender.channel.is_closed());
         let users = self.users.iter().filter(|(_, known)| here(known));
         users.map(|(user, _)| *user).collect()
     }
@@ -406,7 +411,7 @@ impl Index {
     /// Sends an event that is not stored, such as typing or presence. If a listener is falling behind, typing events
     /// are dropped. For other events the listener's queue is closed, which makes it reload the current presence.
     pub(crate) fn emit_ephemeral(&mut self, to: Recipients, event: &'static str, data: Bytes) {
-        let told = EventBatch {
+        let batch = EventBatch {
             bytes: data.len(),
             events: Arc::new(vec![EncodedEvent {
                 event,
@@ -425,8 +430,8 @@ impl Index {
             };
             known
                 .senders
-                .retain(|ear| match ear.channel.capacity() > STEPS_MAX / 2 {
-                    true => ear.try_send(&told),
+                .retain(|sender| match sender.channel.capacity() > STEPS_MAX / 2 {
+                    true => sender.try_send(&batch),
                     false => event == "typing",
                 });
             if known.senders.is_empty() {
@@ -437,7 +442,7 @@ impl Index {
 
     /// Sends the batch to its audience. Closes the queues that are disconnected or full; a user without queues stops
     /// listening.
-    fn emit(&mut self, to: Recipients, told: &EventBatch, leaving: &[(RoomId, UserId)]) {
+    fn emit(&mut self, to: Recipients, batch: &EventBatch, leaving: &[(RoomId, UserId)]) {
         let mut listeners: Vec<UserId> = match to {
             Recipients::User(user) => vec![user],
             Recipients::Members(room) => self.in_room(room),
@@ -451,7 +456,7 @@ impl Index {
             let Some(known) = self.users.get_mut(&user) else {
                 continue;
             };
-            known.senders.retain(|ear| ear.try_send(told));
+            known.senders.retain(|sender| sender.try_send(batch));
             if known.senders.is_empty() {
                 self.unlisten(user);
             }
@@ -471,14 +476,14 @@ mod tests {
         Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(revision))
     }
 
-    fn encode(news: FeedEvent) -> Option<EncodedEvent> {
-        let FeedEventBody::Own(PrivateEvent::Data { key }) = news.body else {
+    fn encode(event: FeedEvent) -> Option<EncodedEvent> {
+        let FeedEventBody::Own(PrivateEvent::Data { key }) = event.body else {
             return None;
         };
         let data = format!(r#"{{"key":"{key}"}}"#).into();
         Some(EncodedEvent {
             event: "data",
-            position: news.position,
+            position: event.position,
             data,
         })
     }
@@ -500,13 +505,17 @@ mod tests {
             _ => Recipients::User(USER),
         };
         let body = FeedEventBody::Own(PrivateEvent::Data { key: rev.to_string() });
-        let news = vec![FeedEvent {
+        let events = vec![FeedEvent {
             position: at(rev),
             to,
             body,
         }];
         let rev = Revision(rev);
-        JournalStep { rev, touched, news }
+        JournalStep {
+            rev,
+            touched,
+            news: events,
+        }
     }
 
     fn message(rev: u64, room: u64) -> JournalStep {
@@ -551,7 +560,7 @@ mod tests {
     #[test]
     fn a_listener_receives_only_events_of_its_rooms() {
         let mut index = index();
-        let mut ear = index.listen(USER);
+        let mut receiver = index.listen(USER);
         assert!(index.has_room(RoomId(1)) && !index.has_room(RoomId(2)));
         let (room, user) = (RoomId(2), USER);
         take(
@@ -569,12 +578,12 @@ mod tests {
             vec![step(45, Touched::Left { room, user }), message(46, 2)],
             at(46),
         );
-        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
+        let heard = std::iter::from_fn(|| receiver.try_recv().ok()).map(|batch| batch.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 44, 45].map(at));
         assert!(!index.has_room(RoomId(2)));
         assert_eq!(index.changed(USER, Revision(41)), [RoomId(1)]);
         assert!(index.sweep());
-        drop(ear);
+        drop(receiver);
         assert!(!index.sweep() && !index.has_room(RoomId(1)));
     }
 
@@ -582,7 +591,7 @@ mod tests {
     #[test]
     fn a_user_who_has_left_receives_only_the_leave() {
         let mut index = index();
-        let mut ear = index.listen(USER);
+        let mut receiver = index.listen(USER);
         let (room, user) = (RoomId(1), USER);
         let steps = vec![
             message(41, 1),
@@ -593,7 +602,7 @@ mod tests {
             message(46, 1),
         ];
         take(&mut index, steps, at(46));
-        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
+        let heard = std::iter::from_fn(|| receiver.try_recv().ok()).map(|batch| batch.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 45, 46].map(at));
         // The user also gets no room events if the entry for leaving the room is in a later page of the journal.
         index.apply(JournalSteps {
@@ -603,14 +612,14 @@ mod tests {
             more: true,
         });
         take(&mut index, vec![step(49, Touched::Left { room, user })], at(49));
-        let heard = std::iter::from_fn(|| ear.try_recv().ok()).map(|told| told.events[0].position);
+        let heard = std::iter::from_fn(|| receiver.try_recv().ok()).map(|batch| batch.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [48, 49].map(at));
     }
 
     #[test]
     fn the_queue_of_a_slow_listener_is_closed() {
         let mut index = index();
-        let mut ear = index.listen(USER);
+        let mut receiver = index.listen(USER);
         let steps = STEPS_MAX as u64;
         take(
             &mut index,
@@ -618,9 +627,9 @@ mod tests {
             at(41 + steps),
         );
         assert!(!index.sweep());
-        let heard = std::iter::from_fn(|| ear.try_recv().ok()).count();
+        let heard = std::iter::from_fn(|| receiver.try_recv().ok()).count();
         assert_eq!(heard, STEPS_MAX);
-        assert_eq!(ear.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+        assert_eq!(receiver.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
     }
 
     #[test]
@@ -632,14 +641,14 @@ mod tests {
             step
         };
         // A batch may exceed the limit if the queue is empty.
-        let mut ear = index.listen(USER);
+        let mut receiver = index.listen(USER);
         take(&mut index, vec![large(41, QUEUE_BYTES_MAX), large(42, 1)], at(42));
-        assert!(ear.try_recv().is_ok() && ear.try_recv().is_err() && !index.has_room(RoomId(1)));
-        let mut ear = index.listen(USER);
+        assert!(receiver.try_recv().is_ok() && receiver.try_recv().is_err() && !index.has_room(RoomId(1)));
+        let mut receiver = index.listen(USER);
         take(&mut index, vec![large(43, QUEUE_BYTES_MAX / 2)], at(43));
-        ear.try_recv().ok().unwrap();
+        receiver.try_recv().ok().unwrap();
         take(&mut index, vec![large(44, QUEUE_BYTES_MAX / 2), large(45, 1)], at(45));
-        assert!(ear.try_recv().is_ok() && ear.try_recv().is_ok());
+        assert!(receiver.try_recv().is_ok() && receiver.try_recv().is_ok());
         take(&mut index, vec![large(46, STEP_BYTES_MAX)], at(46));
         assert!(!index.has_room(RoomId(1)));
     }
@@ -658,14 +667,14 @@ mod tests {
     #[test]
     fn a_change_to_a_user_closes_their_queues() {
         let mut index = index();
-        let mut ear = index.listen(USER);
+        let mut receiver = index.listen(USER);
         let gone = JournalStep {
             rev: Revision(41),
             touched: Touched::User { user: USER },
             news: Vec::new(),
         };
         take(&mut index, vec![gone], at(41));
-        assert_eq!(ear.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+        assert_eq!(receiver.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
         assert!(index.rooms(USER).is_none());
         assert_eq!(index.weight, 0);
     }

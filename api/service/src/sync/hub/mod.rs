@@ -251,14 +251,14 @@ pub async fn catch_up(
 ) -> Result<Option<CatchUp>, FeedError> {
     let deadline = Instant::now() + hub.request_timeout;
     let user = reader.user;
-    let (rooms, changed, through, ear) = {
+    let (rooms, changed, through, receiver) = {
         let mut following = lock_index_for(hub, reader, deadline).await?;
         let index = &mut following.index;
         // The reader's position may be ahead of the index.
         let through = index.seen(user).max(after.revision);
         let behind = through.0 - after.revision.0;
         let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && behind < LISTEN_LAG_MAX);
-        let ear = listens.then(|| index.listen(user));
+        let receiver = listens.then(|| index.listen(user));
         // One revision can have several events. If the reader has seen only some of them, the search for changed rooms
         // must include that revision.
         let since = match after.index {
@@ -267,7 +267,7 @@ pub async fn catch_up(
         };
         let changed = (behind > ROOM_SCAN_LAG_MIN).then(|| index.changed(user, since));
         let changed = changed.filter(|changed| changed.len() as u64 * ROOM_SCAN_COST < behind);
-        (index.rooms(user).unwrap_or_default(), changed, through, ear)
+        (index.rooms(user).unwrap_or_default(), changed, through, receiver)
     };
     // Throttle only small reads here. A large read is already limited by the permit that it holds.
     if bytes_max <= LARGE_BYTES && (through > after.revision || after.index != Position::WHOLE) {
@@ -277,22 +277,22 @@ pub async fn catch_up(
         let (caller, options) = (reader.caller, local(deadline));
         let answered = match far {
             None => {
-                let news = GetFeed {
+                let query = GetFeed {
                     user,
                     after,
                     through,
                     rooms: &rooms,
                 };
-                query_limited(&hub.replica, caller, news, options, bytes_max).await?
+                query_limited(&hub.replica, caller, query, options, bytes_max).await?
             }
             Some(rooms) => {
-                let news = GetFeedByRooms {
+                let query = GetFeedByRooms {
                     user,
                     after,
                     through,
                     rooms,
                 };
-                query_limited(&hub.replica, caller, news, options, bytes_max).await?
+                query_limited(&hub.replica, caller, query, options, bytes_max).await?
             }
         };
         let Some(answered) = answered else { return Ok(None) };
@@ -315,8 +315,8 @@ pub async fn catch_up(
         page.news.extend(far.news);
         (page.next, page.more) = (far.next, far.more);
     }
-    let ear = ear.filter(|_| !page.more);
-    Ok(Some(CatchUp { page, receiver: ear }))
+    let receiver = receiver.filter(|_| !page.more);
+    Ok(Some(CatchUp { page, receiver }))
 }
 
 /// Returns the reader's rooms, starting with the one that has the newest message, and the position from which the event
@@ -361,8 +361,8 @@ impl LiveIndex {
             return Ok(Progress::Lost);
         };
         let more = found.more;
-        let news = found.steps.iter().flat_map(|step| &step.news);
-        let is_long = news.map(event::work_bytes).sum::<usize>() > LARGE_BYTES;
+        let events = found.steps.iter().flat_map(|step| &step.news);
+        let is_long = events.map(event::work_bytes).sum::<usize>() > LARGE_BYTES;
         block_in_place_if(is_long, || self.index.apply(found));
         Ok(if more { Progress::Behind } else { Progress::CaughtUp })
     }
@@ -430,24 +430,24 @@ async fn follow(hub: Arc<Hub>) {
         // Clear the change notification before reading the journal. The read finds all earlier changes, and later ones
         // wake this task again.
         hints.mark_unchanged();
-        let stands = {
+        let progress = {
             let mut state = hub.live.lock().await;
             let Some(following) = state.as_mut() else { return };
-            let stands = match following.is_idle() {
+            let progress = match following.is_idle() {
                 true => Ok(Progress::Lost),
                 false => {
                     let deadline = Instant::now() + hub.request_timeout;
                     following.step(&hub, deadline).await
                 }
             };
-            if let Ok(Progress::Lost) = stands {
+            if let Ok(Progress::Lost) = progress {
                 // Dropping the index closes all queues, which makes the listeners catch up from the state.
                 *state = None;
                 return;
             }
-            stands
+            progress
         };
-        let again = match stands {
+        let again = match progress {
             Ok(Progress::Behind) => Duration::ZERO,
             Ok(_) => SWEEP_INTERVAL,
             Err(_) => RETRY_AFTER,

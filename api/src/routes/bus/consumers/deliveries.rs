@@ -45,7 +45,7 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     };
     // Only a command checks conditions, so a conditional request must propose one even if there is nothing to take.
     let mut must_take = headers::conditions(&call.parts.headers)? != Conditions::default();
-    let (mut poll, mut turn) = (Poll::new(&call, &caller, wait_ms), None);
+    let (mut poll, mut permit) = (Poll::new(&call, &caller, wait_ms), None);
     loop {
         let peek = Peek {
             queue: take.queue.clone(),
@@ -61,15 +61,15 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
                 (Some(call.write(intent, take.clone()).await?), Some(0))
             }
         };
-        drop(turn.take());
+        drop(permit.take());
         if let Some(taken) = taken.filter(|taken| taken.result != Taken::default()) {
             let delivered = deliver(&call, take.queue, taken.result, taken.position).await;
             return delivered.map_err(Problem::with_outcome_unknown);
         }
         if poll.wait(due_in_ms.map(Duration::from_millis)).await? {
-            turn = poll.lock_group(&group).await;
+            permit = poll.lock_group(&group).await;
         }
-        if turn.is_none() {
+        if permit.is_none() {
             return Ok(reply::json(StatusCode::OK, &wire::Deliveries::default())?.with_position(peeked.position));
         }
         intent = poll::local_read_intent(&call)?;

@@ -27,19 +27,19 @@ fn every_reader_gets_the_changes_after_its_position() {
         };
         all.iter().filter(is_in).cloned().collect()
     };
-    let mut places: Vec<Position> = ends.into();
-    places.extend([at(4), at(7), at(19), at(25), at(31)]);
-    places.sort_by_key(|position| sort_key(*position));
-    for (n, from) in places.iter().enumerate() {
-        for middle in &places[n..] {
-            for to in places.iter().filter(|to| sort_key(**to) >= sort_key(*middle)) {
+    let mut positions: Vec<Position> = ends.into();
+    positions.extend([at(4), at(7), at(19), at(25), at(31)]);
+    positions.sort_by_key(|position| sort_key(*position));
+    for (n, from) in positions.iter().enumerate() {
+        for middle in &positions[n..] {
+            for to in positions.iter().filter(|to| sort_key(**to) >= sort_key(*middle)) {
                 let mut ring = Ring::default();
                 for (after, next) in [(*from, *middle), (*middle, *to)] {
                     let given = ring.extend(after, encode("hall", changes(after, next)), next, false, after);
                     let (pieces, end) = given.expect("the reader was at the ring's end");
                     assert_eq!((text(&pieces), end), (text_of(&changes(after, next)), next));
                 }
-                for reader in &places {
+                for reader in &positions {
                     let expected = changes(*reader, *to);
                     match ring.lookup(*reader, Revision(0)) {
                         Lookup::Pieces { pieces, next } => {

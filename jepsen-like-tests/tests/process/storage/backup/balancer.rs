@@ -73,10 +73,10 @@ async fn backups_and_snapshots_reach_their_node() {
     cluster.create_room(1, "porch").await.unwrap();
     for balancing in [Balancing::Requests, Balancing::Connections] {
         let url = balancer(&cluster, balancing).await;
-        let place = cluster.folder().join(format!("{balancing:?}"));
+        let destination = cluster.folder().join(format!("{balancing:?}"));
         for words in [
-            &["backup", "create", path_str(&place)][..],
-            &["backup", "verify", path_str(&place)],
+            &["backup", "create", path_str(&destination)][..],
+            &["backup", "verify", path_str(&destination)],
             &["node", "snapshot"],
             &["node", "snapshot", "3"],
         ] {

@@ -18,17 +18,22 @@ async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
     let cluster = Cluster::options().tls(false).skewed_clock(3, clock);
     let cluster = cluster.start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    let place = cluster.folder().join("backups");
+    let destination = cluster.folder().join("backups");
     let create = [
         "backup",
         "create",
-        path_str(&place),
+        path_str(&destination),
         "--endpoints",
         &cluster.node(3).url(),
     ];
     let made = cli::run(cluster.bare_cli(&create), RUN_TIMEOUT).await.unwrap();
     assert_eq!(made.code, Some(0), "{made:?}");
-    let verified = quorate(&cluster, &["backup", "verify", path_str(&place), "--output", "json"], 0).await;
+    let verified = quorate(
+        &cluster,
+        &["backup", "verify", path_str(&destination), "--output", "json"],
+        0,
+    )
+    .await;
     let verified: Value = serde_json::from_str(&verified.stdout).unwrap();
     let taken_at: Timestamp = verified["taken_at"].as_str().unwrap().parse().unwrap();
     assert_eq!(Timestamp::now().duration_since(taken_at).as_hours(), 0, "{verified}");
@@ -39,13 +44,13 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     let old = Cluster::options().nodes(1).start().await.unwrap();
     old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_room(1, "early").await.unwrap();
-    let place = old.folder().join("backups");
-    let create = ["backup", "create", path_str(&place), "--keep", "1"];
+    let destination = old.folder().join("backups");
+    let create = ["backup", "create", path_str(&destination), "--keep", "1"];
     quorate(&old, &create, 0).await;
 
     // Make the backup look as if release c424683 had taken it on a machine whose clock was far ahead.
-    let future = place.join("quorate-20770707T070707Z");
-    let made = std::fs::read_dir(&place).unwrap().next().unwrap().unwrap();
+    let future = destination.join("quorate-20770707T070707Z");
+    let made = std::fs::read_dir(&destination).unwrap().next().unwrap().unwrap();
     std::fs::rename(made.path(), &future).unwrap();
     let manifest = std::fs::read_to_string(future.join("manifest.json")).unwrap();
     let taken_at = serde_json::from_str::<Value>(&manifest).unwrap()["taken_at"].to_string();
@@ -60,7 +65,13 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     let data = old.folder().join("new/node-1");
     let restored = quorate(
         &old,
-        &["backup", "restore", path_str(&place), "--data-dir", path_str(&data)],
+        &[
+            "backup",
+            "restore",
+            path_str(&destination),
+            "--data-dir",
+            path_str(&data),
+        ],
         0,
     )
     .await;
@@ -72,5 +83,5 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
 
     quorate(&old, &create, 0).await;
     assert!(!future.exists());
-    quorate(&old, &["backup", "verify", path_str(&place)], 0).await;
+    quorate(&old, &["backup", "verify", path_str(&destination)], 0).await;
 }

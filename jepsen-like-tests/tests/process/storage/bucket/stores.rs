@@ -26,7 +26,7 @@ pub(super) fn backup_name(stdout: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them() {
     let (cluster, store) = start().await;
-    let place = "s3://backups/café ~1/[50%]";
+    let destination = "s3://backups/café ~1/[50%]";
     let escaped = store.root.join("backups/caf%C3%A9 %7E1/%5B50%25%5D");
     let old = ["backup", "create", path_str(&escaped), "--output", "json"];
     let first = backup_name(&quorate(&cluster, &old, 0).await.stdout);
@@ -37,13 +37,20 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
     let misnamed = "quorate-20550505T050505Z";
     std::fs::rename(escaped.join(first), escaped.join(misnamed)).unwrap();
 
-    let verify = ["backup", "verify", place, "--output", "json"];
+    let verify = ["backup", "verify", destination, "--output", "json"];
     assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), second);
     let data = cluster.folder().join("restored");
-    let restore = ["backup", "restore", place, misnamed, "--data-dir", path_str(&data)];
+    let restore = [
+        "backup",
+        "restore",
+        destination,
+        misnamed,
+        "--data-dir",
+        path_str(&data),
+    ];
     store.quorate(&cluster, &restore, 0).await;
 
-    let create = ["backup", "create", place, "--keep", "2", "--output", "json"];
+    let create = ["backup", "create", destination, "--keep", "2", "--output", "json"];
     let third = backup_name(&store.quorate(&cluster, &create, 0).await.stdout);
     assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), third);
     let folders = [

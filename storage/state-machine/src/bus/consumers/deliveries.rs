@@ -133,7 +133,10 @@ fn is_finished_hook<V: View + ?Sized>(
 }
 
 fn lost_of(window: &WindowRow, taker: u128) -> Option<Lost> {
-    window.lost.filter(|(_, told)| *told == taker).map(|(lost, _)| lost)
+    window
+        .lost
+        .filter(|(_, recipient)| *recipient == taker)
+        .map(|(lost, _)| lost)
 }
 
 /// Returns the queue's settings and its window (its cursor and unacknowledged changes), if the caller may take its

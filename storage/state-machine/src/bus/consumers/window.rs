@@ -136,12 +136,12 @@ impl Lane {
 
     /// Counts a failure of one delivery and cancels the later deliveries of the same room. Removes and returns the
     /// change if it has no attempts left.
-    fn fail(&mut self, place: usize, reason: Option<String>, attempts_max: u32) -> Option<Pending> {
-        self.pending[place..].iter_mut().for_each(|it| it.outstanding = None);
-        let failed = &mut self.pending[place];
+    fn fail(&mut self, index: usize, reason: Option<String>, attempts_max: u32) -> Option<Pending> {
+        self.pending[index..].iter_mut().for_each(|it| it.outstanding = None);
+        let failed = &mut self.pending[index];
         (failed.failures, failed.reason) = (failed.failures + 1, reason);
         if failed.failures >= attempts_max {
-            return Some(self.pending.remove(place));
+            return Some(self.pending.remove(index));
         }
         if let Some(reason) = &mut failed.reason {
             reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
@@ -204,7 +204,7 @@ impl WindowRow {
     pub(super) fn insert(&mut self, item: Item, now_ms: u64) -> bool {
         let lane = self.lanes.entry(item.room()).or_default();
         let by_position = |it: &Pending| sort_key(it.item.position);
-        let Err(place) = lane.pending.binary_search_by_key(&sort_key(item.position), by_position) else {
+        let Err(index) = lane.pending.binary_search_by_key(&sort_key(item.position), by_position) else {
             return false;
         };
         let pending = Pending {
@@ -214,7 +214,7 @@ impl WindowRow {
             reason: None,
             outstanding: None,
         };
-        lane.pending.insert(place, pending);
+        lane.pending.insert(index, pending);
         lane.lease.is_none() && lane.retry_at_ms <= now_ms && lane.pending[0].failures == 0
     }
 
@@ -272,10 +272,10 @@ impl WindowRow {
         let mut dead = Vec::new();
         for lane in self.lanes.values_mut() {
             if lane.lease.is_some_and(|lease| lease.until_ms <= now_ms)
-                && let Some(place) = lane.pending.iter().position(|it| it.outstanding.is_some())
+                && let Some(index) = lane.pending.iter().position(|it| it.outstanding.is_some())
             {
                 let reason = Some("not acknowledged in time".to_owned());
-                dead.extend(lane.fail(place, reason, attempts_max));
+                dead.extend(lane.fail(index, reason, attempts_max));
             }
         }
         self.prune_lanes();
@@ -302,9 +302,9 @@ impl WindowRow {
     pub(super) fn nack(&mut self, nacks: &BTreeMap<u64, &Nack>, now_ms: u64, attempts_max: u32) -> Vec<Pending> {
         let mut dead = Vec::new();
         for lane in self.lanes.values_mut() {
-            let named = |(place, it): (usize, &Pending)| Some((place, *nacks.get(&it.outstanding?)?));
-            if let Some((place, nack)) = lane.pending.iter().enumerate().find_map(named) {
-                match lane.fail(place, nack.reason.clone(), attempts_max) {
+            let named = |(index, it): (usize, &Pending)| Some((index, *nacks.get(&it.outstanding?)?));
+            if let Some((index, nack)) = lane.pending.iter().enumerate().find_map(named) {
+                match lane.fail(index, nack.reason.clone(), attempts_max) {
                     Some(failed) => dead.push(failed),
                     None => lane.retry_at_ms = now_ms.saturating_add(nack.delay_ms),
                 }

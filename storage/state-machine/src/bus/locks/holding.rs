@@ -122,8 +122,8 @@ pub(super) fn grant_to_waiters<V: View>(
         let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("a waiter of lock {id} is missing")))?;
         row.served = since;
         // Skip deleted users. They would hold the lock for a full ttl, and only an admin could release it.
-        let lives = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
-        if waiter.deadline_ms <= context.now_ms() || !lives {
+        let is_alive = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
+        if waiter.deadline_ms <= context.now_ms() || !is_alive {
             waiting::refuse_waiter(context, id, row, since, &waiter)?;
             continue;
         }

@@ -99,10 +99,10 @@ pub(crate) fn remove_references<V: View>(
     packed: &[u8],
 ) -> Result<(), Fatal> {
     for file in unpack(packed)? {
-        let place = at::FileRoom { file: file.id, room };
-        match context.read().require(place)?.messages - 1 {
+        let key = at::FileRoom { file: file.id, room };
+        match context.read().require(key)?.messages - 1 {
             0 => release_from_room(context, room, file.id)?,
-            messages => context.put(place, &FileRoomRow { messages }),
+            messages => context.put(key, &FileRoomRow { messages }),
         }
     }
     Ok(())

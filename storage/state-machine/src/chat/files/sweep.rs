@@ -64,18 +64,18 @@ pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> 
 }
 
 fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result<(), Fatal> {
-    let place = at::File { file: unnamed.file };
-    let row = context.read().require(place)?;
-    context.delete(place);
+    let key = at::File { file: unnamed.file };
+    let row = context.read().require(key)?;
+    context.delete(key);
     context.delete(unnamed);
-    let place = at::Usage { user: row.sender };
+    let key = at::Usage { user: row.sender };
     // The sender may have been deleted.
-    if let Some(mut usage) = context.read().row(place)? {
+    if let Some(mut usage) = context.read().row(key)? {
         usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
         usage.files -= 1;
         match usage.files {
-            0 => context.delete(place),
-            _ => context.put(place, &usage),
+            0 => context.delete(key),
+            _ => context.put(key, &usage),
         }
     }
     contents::release(context, row.file.content.digest)

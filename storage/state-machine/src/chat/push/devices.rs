@@ -93,16 +93,16 @@ impl Rules for PutDevice {
         let Self { device, target } = self;
         let (user, session) = (context.caller.id, context.caller.session.map(|(_, began)| began));
         let mut devices = of_user(&context.read(), user)?;
-        let place = devices.binary_search_by(|known| known.device.cmp(&device));
-        if place.is_err() && target.is_none() {
+        let index = devices.binary_search_by(|known| known.device.cmp(&device));
+        if index.is_err() && target.is_none() {
             return Err(Refusal::NoDevice { device }.into());
         }
         check_has_feed(&context.read(), &context.caller)?;
-        context.check_conditions(place.ok().map(|place| devices[place].rev))?;
-        match (place, target) {
+        context.check_conditions(index.ok().map(|index| devices[index].rev))?;
+        match (index, target) {
             (_, None) => devices.retain(|known| known.device != device),
-            (Ok(place), Some(target)) => {
-                let known = &mut devices[place];
+            (Ok(index), Some(target)) => {
+                let known = &mut devices[index];
                 if known.target == target && known.session == session {
                     return Ok(Applied::new(Changed));
                 }
@@ -112,7 +112,7 @@ impl Rules for PutDevice {
                 let devices_max = DEVICES_MAX as u64;
                 return Err(Refusal::TooManyDevices { devices_max }.into());
             }
-            (Err(place), Some(target)) => {
+            (Err(index), Some(target)) => {
                 let new = Device {
                     device,
                     target,
@@ -121,7 +121,7 @@ impl Rules for PutDevice {
                     created_rev: context.rev,
                     rev: context.rev,
                 };
-                devices.insert(place, new);
+                devices.insert(index, new);
             }
         }
         save(context, user, devices)?;
@@ -197,16 +197,16 @@ pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
     Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
 }
 
-/// Removes the user's devices that match `goes`. Returns whether there were any.
+/// Removes the user's devices that match `should_remove`. Returns whether there were any.
 fn remove_where<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
-    goes: impl Fn(&Device) -> bool,
+    should_remove: impl Fn(&Device) -> bool,
 ) -> Result<bool, Fatal> {
     let mut devices = of_user(&context.read(), user)?;
-    let any = devices.iter().any(&goes);
+    let any = devices.iter().any(&should_remove);
     if any {
-        devices.retain(|device| !goes(device));
+        devices.retain(|device| !should_remove(device));
         save(context, user, devices)?;
     }
     Ok(any)

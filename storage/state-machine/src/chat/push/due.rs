@@ -222,12 +222,12 @@ impl Search {
         self.checks += 1;
         let (room, listeners) = match self.rooms.entry(id) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(place) => {
+            Entry::Vacant(entry) => {
                 let Some(room) = Room::find(read, id)? else {
                     return Ok(());
                 };
                 let listeners = room.subscribers(read, &mut self.checks)?;
-                place.insert((room, listeners))
+                entry.insert((room, listeners))
             }
         };
         let Some(said) = LiveMessage::find(read, id, message.seq)? else {

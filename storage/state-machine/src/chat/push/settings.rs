@@ -112,11 +112,11 @@ impl Rules for PutNotifications {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         check_has_feed(&context.read(), &context.caller)?;
-        let (wishes, user, rev) = (self.wishes, context.caller.id, context.rev);
+        let (settings, user, rev) = (self.wishes, context.caller.id, context.rev);
         let before = context.read().row(at::Wishes { user })?.unwrap_or_default();
         context.check_conditions(Some(before.rev))?;
-        if before.settings != wishes {
-            context.put(at::Wishes { user }, &PushSettingsRow { settings: wishes, rev });
+        if before.settings != settings {
+            context.put(at::Wishes { user }, &PushSettingsRow { settings, rev });
             update_notify_all(context, user)?;
             context.touch(Touched::Data { user });
         }

@@ -104,13 +104,13 @@ pub(crate) struct AppliedAny {
 }
 
 impl<'a, V: View> Context<'a, V> {
-    pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, asking: RequestInfo, now: StartState) -> Self {
+    pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, request: RequestInfo, now: StartState) -> Self {
         let RequestInfo {
             who,
             conditions,
             key,
             request_id,
-        } = asking;
+        } = request;
         let StartState {
             rev,
             system,

@@ -96,12 +96,12 @@ pub(crate) fn finalize_result<V: View>(
     open: &StoredResult,
     decided: StoredResult,
 ) -> Result<(), Fatal> {
-    let place = at::Dedup { caller, key }.encode(space);
-    let record = state.get_once(&place)?.map(|bytes| DedupRow::from_bytes(&bytes));
+    let row_key = at::Dedup { caller, key }.encode(space);
+    let record = state.get_once(&row_key)?.map(|bytes| DedupRow::from_bytes(&bytes));
     if let Some(record) = record.transpose()?
         && record.decided == *open
     {
-        state.put(place, DedupRow { decided, ..record }.to_bytes());
+        state.put(row_key, DedupRow { decided, ..record }.to_bytes());
     }
     Ok(())
 }
@@ -121,18 +121,18 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
     let to = KeyGroup::all::<at::DedupExpiry>().range(space).end;
     let queue = state.scan(&from, &to, false, DEDUP_SWEPT_MAX + 1)?;
     system.dedup_oldest_ms = None;
-    for (n, (place, _)) in queue.into_iter().enumerate() {
+    for (n, (row_key, _)) in queue.into_iter().enumerate() {
         let at::DedupExpiry {
             expires_ms,
             caller,
             key,
-        } = RowKey::decode(&place)?;
+        } = RowKey::decode(&row_key)?;
         if expires_ms > system.elapsed_ms || n == DEDUP_SWEPT_MAX {
             system.dedup_oldest_ms = Some(expires_ms);
             break;
         }
         state.delete(at::Dedup { caller, key }.encode(space));
-        state.delete(place);
+        state.delete(row_key);
         system.dedup_records -= 1;
     }
     Ok(())
@@ -156,14 +156,14 @@ pub(super) fn store<V: View>(
     if let Some(expires_ms) = replaces_ms {
         // Delete the old record's entry in the expiry queue only if it still exists. This command may already have
         // swept it and lowered the count of records.
-        let place = at::DedupExpiry {
+        let row_key = at::DedupExpiry {
             expires_ms,
             caller,
             key: &key,
         }
         .encode(space);
-        if state.get_once(&place)?.is_some() {
-            state.delete(place);
+        if state.get_once(&row_key)?.is_some() {
+            state.delete(row_key);
             system.dedup_records -= 1;
         }
     }

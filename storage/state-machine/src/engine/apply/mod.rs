@@ -58,14 +58,14 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
     system.elapsed_ms = system.elapsed_ms.max(stamped_ms);
     let version = Reader { view: &*state, space }.version()?;
     let outcome =
-        |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, told: EventBatch| Outcome {
+        |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, batch: EventBatch| Outcome {
             response,
             replayed,
             epoch: system.epoch,
             revision: system.revision,
-            events: told.events,
-            touched: told.touched,
-            topics: told.topics,
+            events: batch.events,
+            touched: batch.touched,
+            topics: batch.topics,
         };
 
     if let Err(rejection) = check::envelope(&mut envelope, version) {
@@ -117,15 +117,15 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         version,
         wall_ms: meta.wall_ms,
     };
-    let asking = RequestInfo {
+    let request = RequestInfo {
         who,
         conditions: envelope.conditions,
         key,
         request_id: envelope.request_id,
     };
-    let mut context = Context::new(state, space, asking, now);
+    let mut context = Context::new(state, space, request, now);
     let mut result = split_fatal(context.run(envelope.command, ticket.is_some()))?;
-    let (changed, keeps_clock, told) = match &result {
+    let (changed, keeps_clock, batch) = match &result {
         Ok(_) => {
             let finished = context.finish();
             state.release(savepoint);
@@ -167,7 +167,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
     }
     let replayed = result.as_ref().is_ok_and(|ran| ran.replayed);
     let response = result.map(|ran| ran.response).map_err(Rejection::from);
-    Ok(outcome(response, replayed, &system, told))
+    Ok(outcome(response, replayed, &system, batch))
 }
 
 /// Returns the space's replicated clock. A new leader adds its own monotonic time to this value.

@@ -120,8 +120,8 @@ mod tests {
 
             // Both decoders must reject damaged bytes, or decode them to the same row.
             let mut damaged = bytes.clone();
-            let place = damage.0 % damaged.len();
-            damaged[place] ^= damage.1;
+            let index = damage.0 % damaged.len();
+            damaged[index] ^= damage.1;
             for bytes in [&damaged[..], &bytes[..cut % bytes.len()], &[&bytes[..], &[0]].concat()] {
                 let owned = MessageRow::from_bytes(bytes).map(|row| row.entity("r".to_owned(), Seq(1)));
                 let borrowed = MessageRowRef::from_bytes(bytes).map(|row| row.entity("r", Seq(1)).to_message());

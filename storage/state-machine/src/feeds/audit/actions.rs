@@ -11,21 +11,21 @@ use crate::ids::{Revision, Seq, UserId};
 use crate::moderation::bulk_redactions::Sender;
 
 macro_rules! actions {
-    ($($deed:ident = $name:literal;)*) => {
+    ($($action:ident = $name:literal;)*) => {
         /// An audited action.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
         pub enum AuditAction {
-            $($deed,)*
+            $($action,)*
         }
 
         impl AuditAction {
             /// All actions.
-            pub const ALL: &[AuditAction] = &[$(AuditAction::$deed),*];
+            pub const ALL: &[AuditAction] = &[$(AuditAction::$action),*];
 
             /// Returns the action's name. Programs that read the audit rely on it, so it must never change.
             pub fn name(self) -> &'static str {
                 match self {
-                    $(AuditAction::$deed => $name,)*
+                    $(AuditAction::$action => $name,)*
                 }
             }
         }
@@ -205,12 +205,12 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         }
         Command::RemoveMember(it) => (AuditAction::RemoveMember, vec![room(&it.room), user(&it.user)]),
         Command::BanUser(it) => {
-            let deed = either(it.ban.is_some(), (AuditAction::PutBan, AuditAction::RemoveBan));
-            (deed, vec![room(&it.room), user(&it.user)])
+            let action = either(it.ban.is_some(), (AuditAction::PutBan, AuditAction::RemoveBan));
+            (action, vec![room(&it.room), user(&it.user)])
         }
         Command::Invite(it) => {
-            let deed = either(it.invited, (AuditAction::PutInvitation, AuditAction::RemoveInvitation));
-            (deed, vec![room(&it.room), user(&it.user)])
+            let action = either(it.invited, (AuditAction::PutInvitation, AuditAction::RemoveInvitation));
+            (action, vec![room(&it.room), user(&it.user)])
         }
         Command::EditMessage(it) => (
             AuditAction::EditMessage,
@@ -228,8 +228,8 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             (AuditAction::RedactAllOf, vec![room(&it.room), sender])
         }
         Command::PinMessage(it) => {
-            let deed = either(it.pinned, (AuditAction::PinMessage, AuditAction::UnpinMessage));
-            (deed, vec![room(&it.room), AuditDetail::Message(it.seq)])
+            let action = either(it.pinned, (AuditAction::PinMessage, AuditAction::UnpinMessage));
+            (action, vec![room(&it.room), AuditDetail::Message(it.seq)])
         }
         Command::ReportMessage(it) => (
             AuditAction::CreateReport,
@@ -249,11 +249,11 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         Command::PutGroup(it) => (AuditAction::PutGroup, named(&it.group, it.wanted.room.as_ref())),
         Command::PutHook(it) => (AuditAction::PutHook, named(&it.hook, it.wanted.room.as_ref())),
         Command::DeleteQueue(it) => {
-            let deed = either(
+            let action = either(
                 it.queue.kind == QueueKind::Group,
                 (AuditAction::DeleteGroup, AuditAction::DeleteHook),
             );
-            (deed, named(&it.queue.name, None))
+            (action, named(&it.queue.name, None))
         }
         Command::AddIncoming(it) => (AuditAction::AddIncoming, named(&it.name, Some(&it.room))),
         Command::DeleteIncoming(it) => (AuditAction::DeleteIncoming, named(&it.name, Some(&it.room))),
@@ -327,7 +327,7 @@ mod tests {
 
     #[test]
     fn action_names_are_unique() {
-        let names: BTreeSet<&str> = AuditAction::ALL.iter().map(|deed| deed.name()).collect();
+        let names: BTreeSet<&str> = AuditAction::ALL.iter().map(|action| action.name()).collect();
         assert_eq!(names.len(), AuditAction::ALL.len());
     }
 }

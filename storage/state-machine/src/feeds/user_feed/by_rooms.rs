@@ -60,12 +60,12 @@ impl TypedQuery for GetFeedByRooms<'_> {
             through,
         };
         merge.add_private(read, who, after)?;
-        let news = FeedEvent {
+        let event = FeedEvent {
             position: after,
             to: Recipients::User(who.id),
             body: FeedEventBody::AllProfiles,
         };
-        merge.add((Revision(after.revision.0 + 1), 0, 0), news);
+        merge.add((Revision(after.revision.0 + 1), 0, 0), event);
         for room in self.rooms {
             merge.add_room(read, who, *room, after, now)?;
         }
@@ -91,10 +91,10 @@ impl TypedQuery for GetFeedByRooms<'_> {
         };
         let found = steps(read, system, page, &single_user)?;
         let JournalSteps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
-        let mut news: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
-        drop_before_join(read, who, &mut news)?;
+        let mut events: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
+        drop_before_join(read, who, &mut events)?;
         Ok(FeedPage {
-            news,
+            news: events,
             next,
             more: next.revision < through || next.index != Position::WHOLE,
         })
@@ -112,12 +112,12 @@ struct Merge {
 
 impl Merge {
     /// Adds an event. While the page is over its limits, drops all events of the latest change.
-    fn add(&mut self, key: (Revision, u64, u32), news: FeedEvent) {
+    fn add(&mut self, key: (Revision, u64, u32), event: FeedEvent) {
         if key.0 > self.through {
             return;
         }
-        self.bytes += news.bytes();
-        self.events.insert(key, news);
+        self.bytes += event.bytes();
+        self.events.insert(key, event);
         while self.events.len() > EVENTS_MAX || (self.bytes > BYTES_MAX && self.events.len() > 1) {
             let Some(((last, ..), _)) = self.events.last_key_value() else {
                 return;
@@ -141,12 +141,12 @@ impl Merge {
             _ => after.revision,
         };
         for (mark, own) in private_events::since(read, who.id, from, EVENTS_MAX + 1)? {
-            let news = FeedEvent {
+            let event = FeedEvent {
                 position: after,
                 to: Recipients::User(who.id),
                 body: FeedEventBody::Own(own),
             };
-            self.add((mark.rev, u64::MAX, mark.index), news);
+            self.add((mark.rev, u64::MAX, mark.index), event);
         }
         Ok(())
     }
@@ -163,12 +163,12 @@ impl Merge {
             if let Some(gone) = read.row(at::GoneRoom { room })?
                 && gone.rev > after.revision
             {
-                let news = FeedEvent {
+                let event = FeedEvent {
                     position: after,
                     to: Recipients::Members(room),
                     body: FeedEventBody::Own(PrivateEvent::Left { room: gone.name }),
                 };
-                self.add((gone.rev, room.0, 0), news);
+                self.add((gone.rev, room.0, 0), event);
             }
             return Ok(());
         };
@@ -182,8 +182,8 @@ impl Merge {
                 revision: joined,
                 ..now
             };
-            if let Some(news) = FeedEvent::for_join(read, after, room, who.id)? {
-                self.add((joined, room.0, 0), news);
+            if let Some(event) = FeedEvent::for_join(read, after, room, who.id)? {
+                self.add((joined, room.0, 0), event);
             }
         }
         let tail = read.tail(room)?;
@@ -220,8 +220,8 @@ impl Merge {
         member: &MemberRow,
         after: Position,
     ) -> Result<(), Fatal> {
-        let place = AFTER_ROOMS | room.0;
-        let news = |to, body| FeedEvent {
+        let index = AFTER_ROOMS | room.0;
+        let event_of = |to, body| FeedEvent {
             position: after,
             to,
             body,
@@ -230,7 +230,10 @@ impl Merge {
             room: name.to_owned(),
             unread: unread(read, room, tail, member)?,
         };
-        self.add((tail.feed_rev.0, place, 0), news(Recipients::User(member.user), body));
+        self.add(
+            (tail.feed_rev.0, index, 0),
+            event_of(Recipients::User(member.user), body),
+        );
         if tail.members > RECEIPT_BROADCAST_MEMBERS_MAX {
             return Ok(());
         }
@@ -242,7 +245,7 @@ impl Merge {
                     room: name.to_owned(),
                     reading: MemberReceipts::of(user.to_owned(), tail, &row),
                 };
-                self.add((row.receipt_rev.0, place, n), news(Recipients::Members(room), body));
+                self.add((row.receipt_rev.0, index, n), event_of(Recipients::Members(room), body));
             }
         }
         Ok(())
@@ -269,7 +272,7 @@ impl Merge {
             ..
         } = self;
         let keys: Vec<_> = kept.keys().copied().collect();
-        let places = keys.iter().enumerate().map(|(n, (rev, room, index))| {
+        let positions = keys.iter().enumerate().map(|(n, (rev, room, index))| {
             let is_last = keys.get(n + 1).is_none_or(|(next, ..)| next != rev);
             let is_batch = keys.get(n + 1).is_some_and(|(_, next, _)| next == room);
             match (is_last, is_batch) {
@@ -287,9 +290,11 @@ impl Merge {
                 },
             }
         });
-        let news = places.collect::<Vec<_>>().into_iter().zip(kept.into_values());
+        let events = positions.collect::<Vec<_>>().into_iter().zip(kept.into_values());
         FeedPage {
-            news: news.map(|(position, news)| FeedEvent { position, ..news }).collect(),
+            news: events
+                .map(|(position, events)| FeedEvent { position, ..events })
+                .collect(),
             next: Position {
                 revision: complete,
                 ..now

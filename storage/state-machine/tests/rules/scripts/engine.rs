@@ -27,8 +27,8 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, _: &mut Part) -> 
             show::answer(&answered, |()| vec![position])
         }
         "standing" => {
-            let standing = progress(&world.memory.snapshot(), SpaceId::MAIN).unwrap();
-            vec![format!("revision={} version={}", standing.revision, standing.version)]
+            let current = progress(&world.memory.snapshot(), SpaceId::MAIN).unwrap();
+            vec![format!("revision={} version={}", current.revision, current.version)]
         }
         "keys" => {
             let view = world.memory.snapshot();

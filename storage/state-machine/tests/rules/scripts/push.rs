@@ -33,8 +33,8 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
                 to_minute: word(part).parse().unwrap(),
                 time_zone,
             });
-            let wishes = PushSettings { level, quiet_hours };
-            Command::PutNotifications(PutNotifications { wishes })
+            let settings = PushSettings { level, quiet_hours };
+            Command::PutNotifications(PutNotifications { wishes: settings })
         }
         "push-keep-key" => Command::KeepPushKey(KeepPushKey {
             key: PushKey(word(part).into_bytes()),

@@ -218,12 +218,12 @@ impl Runner {
         if let Some(rev) = text.strip_prefix('r') {
             return FencingToken::new(Revision(rev.parse().unwrap()));
         }
-        let place: usize = text
+        let index: usize = text
             .strip_prefix('#')
             .unwrap_or_else(|| panic!("{text} is no token"))
             .parse()
             .unwrap();
-        let granted = self.tokens.get(lock).and_then(|tokens| tokens.get(place - 1));
+        let granted = self.tokens.get(lock).and_then(|tokens| tokens.get(index - 1));
         // If that grant never happened, use an invalid token.
         granted.copied().unwrap_or(FencingToken(1))
     }

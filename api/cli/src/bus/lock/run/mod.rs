@@ -114,15 +114,16 @@ impl Run {
                 return Err(failure);
             }
         };
-        let (news, told) = mpsc::channel(RESULTS_CAPACITY);
-        let renewing = tokio::spawn(renewals.run(asked, news));
+        let (results_sender, results) = mpsc::channel(RESULTS_CAPACITY);
+        let renewing = tokio::spawn(renewals.run(asked, results_sender));
         let tenure = GuardedCommand {
             kind: "the lock",
             name: &self.lock,
             token: held.token,
             command: &self.command,
         };
-        let Outcome { code, survivors: left } = tenure.supervise(bounds, certain, told, &mut signals, children).await;
+        let Outcome { code, survivors: left } =
+            tenure.supervise(bounds, certain, results, &mut signals, children).await;
         renewing.abort();
 
         if let Some(left) = left {

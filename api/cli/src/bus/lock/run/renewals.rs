@@ -99,15 +99,15 @@ impl Renewer {
         })
     }
 
-    /// Renews until the lock is lost or the receiver of `news` is dropped. `asked` is the send time of the last
+    /// Renews until the lock is lost or the receiver of `results` is dropped. `asked` is the send time of the last
     /// successful request.
-    pub(crate) async fn run(self, mut asked: Duration, news: mpsc::Sender<RenewalResult>) {
+    pub(crate) async fn run(self, mut asked: Duration, results: mpsc::Sender<RenewalResult>) {
         let mut nodes = (0..self.nodes.len()).cycle();
         let mut node = nodes.next().expect("a client has an endpoint");
         loop {
             let due = asked + self.bounds.renew_every;
             while clock::now() < due {
-                if tokio::time::timeout(clock::next_sleep(due), news.closed())
+                if tokio::time::timeout(clock::next_sleep(due), results.closed())
                     .await
                     .is_ok()
                 {
@@ -116,12 +116,12 @@ impl Renewer {
             }
             asked = loop {
                 let asked = clock::now();
-                let told = self.claim.renew(&self.nodes[node]).await;
+                let result = self.claim.renew(&self.nodes[node]).await;
                 let (renewed, lost) = (
-                    matches!(told, RenewalResult::HeldUntil(_)),
-                    matches!(told, RenewalResult::Lost(_)),
+                    matches!(result, RenewalResult::HeldUntil(_)),
+                    matches!(result, RenewalResult::Lost(_)),
                 );
-                if news.send(told).await.is_err() || lost {
+                if results.send(result).await.is_err() || lost {
                     return;
                 }
                 if renewed {

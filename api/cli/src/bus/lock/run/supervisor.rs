@@ -53,7 +53,7 @@ impl GuardedCommand<'_> {
         &self,
         bounds: LeaseTiming,
         mut certain: Duration,
-        mut told: mpsc::Receiver<RenewalResult>,
+        mut results: mpsc::Receiver<RenewalResult>,
         signals: &mut Signals,
         mut children: tokio::signal::unix::Signal,
     ) -> Outcome {
@@ -89,7 +89,7 @@ impl GuardedCommand<'_> {
             };
             tokio::select! {
                 _ = children.recv() => {}
-                Some(news) = told.recv(), if ending.is_none() => match news {
+                Some(result) = results.recv(), if ending.is_none() => match result {
                     RenewalResult::HeldUntil(until) => {
                         certain = until;
                         if let Err(error) = running.watchdog.set_deadline(running.group, bounds.kill_at(certain)) {

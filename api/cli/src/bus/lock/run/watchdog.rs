@@ -27,7 +27,7 @@ impl RunWatchdog {
     pub(crate) fn run(self) -> Result<(), Failure> {
         // The channel holds at most two lines from `run`, so the loop below never acts on a deadline that is far out of
         // date.
-        let (lines, told) = mpsc::sync_channel::<String>(2);
+        let (lines, receiver) = mpsc::sync_channel::<String>(2);
         std::thread::spawn(move || {
             for line in std::io::stdin().lock().lines().map_while(Result::ok) {
                 if lines.send(line).is_err() {
@@ -44,7 +44,7 @@ impl RunWatchdog {
                 Some((_, kill_at)) => clock::next_sleep(kill_at),
                 None => Duration::from_secs(1),
             };
-            let closed = match told.recv_timeout(nap) {
+            let closed = match receiver.recv_timeout(nap) {
                 Ok(line) if line == DONE => return Ok(()),
                 Ok(line) => {
                     watched = parse(&line).or(watched);
