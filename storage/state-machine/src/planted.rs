@@ -9,11 +9,11 @@
 //!
 //! | name | the mistake | where |
 //! |---|---|---|
-//! | `ack-before-fsync` | an append counts as durable when it is written, before it is synced | `RocksDisk::commit`, `MemoryLog` |
+//! | `ack-before-fsync` | an append counts as durable when it is written, before it is synced | `Marked::commit`, `MemoryLog` |
 //! | `read-without-quorum` | a node that believes it is the leader answers reads without asking a majority | `NodeCore::local_read_index` |
-//! | `vote-not-synced` | a vote is given before it is durable | `RocksDisk::commit`, `MemoryLog` |
+//! | `vote-not-synced` | a vote is given before it is durable | `Marked::commit`, `MemoryLog` |
 //! | `dedup-missing-from-snapshot` | an installed snapshot lacks the idempotency records | `Machine::install_snapshot` |
-//! | `stream-resume-off-by-one` | a stream that is resumed begins one item too late | `stream` (`?after=`), `routes::stream` (`Last-Event-ID`) |
+//! | `stream-resume-off-by-one` | a stream that is resumed begins one item too late | `stream` (`?after=`), `routes::chat::stream` (`Last-Event-ID`) |
 //! | `token-reset-on-restart` | a fencing token is derived from how long the leader has led, not from the revision | `locks`, `Clock::stamp` |
 //! | `expiry-by-local-clock` | expiry uses the leader's wall clock instead of the replicated clock | `apply` |
 
