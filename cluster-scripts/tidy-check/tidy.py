@@ -19,6 +19,9 @@ EXEMPT = re.compile(r"jepsen-like-tests/released/|.*/test/released/|.*/released\
 COMMENT = re.compile(r"(?:^|\s)(?://|#\s|/?\*+\s)(.*)")
 PRONOUN = re.compile(r"\b(?:he|him|his|himself|she|her|herself|whoever)\b", re.IGNORECASE)
 DEFINITION = re.compile(r"\b(?:struct|enum|trait|type|class|interface|mod|fn|function|def) (\w+)")
+LET_PATTERN = re.compile(r"\blet ([^=;]*)")
+# The retired names that no Rust variable may have either. A name before a colon in braces is a field, which may stay.
+VARIABLE = re.compile(r"\b(ear|mouth|told|deed|dice|patience|door|place|news)\b(?!:[^{]*\})")
 # Programs implement this method of the released trait `Replica`, so it cannot have an alias.
 RELEASED_METHOD = "fn whispers(&self)"
 # Names that no type, module or function may have, and what to write instead.
@@ -64,7 +67,9 @@ def word_problems(file: str, text: str) -> Iterator[str]:
         if comment and (pronoun := PRONOUN.search(comment[1])):
             yield f'{file}:{number}: write "it", "they" or a noun instead of "{pronoun[0]}"'
         code = line[: comment.start()] if comment else line
-        for name in DEFINITION.findall(re.sub(r'"[^"]*"', "", code)):
+        unquoted = re.sub(r'"[^"]*"', "", code)
+        patterns = LET_PATTERN.findall(unquoted) if file.endswith(".rs") else []
+        for name in DEFINITION.findall(unquoted) + VARIABLE.findall(" ".join(patterns)):
             if (instead := RETIRED.get(name.lower())) and RELEASED_METHOD not in code:
                 yield f"{file}:{number}: the name {name} is retired; write {instead}"
         if file.startswith("api/service/") and re.search(r"/v1\b", code):
