@@ -20,12 +20,12 @@ has every key. [Command line](../CLI.md#settings-of-a-node) says how to write va
 ";
 
 const EXAMPLE_START: &str = r#"# Settings of one Quorate node. Copy this file to /etc/quorate/quorate.toml and edit the copy.
-# Every setting is commented out. It shows its default value, unless it is marked as an example.
+# A setting that is commented out shows its default value, unless it is marked as an example.
 # The comments name settings by their flags: `--data-dir` is the key data_dir.
 #
 # To start a node of a new cluster:
 # 1. Set id, client_addr and peer_addr, which differ on each node.
-# 2. Set data_dir, initial_cluster, root_token_file and auth = "on", which are the same on all nodes.
+# 2. Set data_dir and initial_cluster, which are the same on all nodes.
 #    With the package's systemd service, data_dir must be /var/lib/quorate.
 # 3. Create the root token once, and copy its file to all nodes:
 #      (umask 077; openssl rand -hex 32 >/etc/quorate/root-token); chown quorate /etc/quorate/root-token
@@ -46,6 +46,8 @@ const EXAMPLE_END: &str = r#"
 #jwks_url = "https://login.example.org/keys"  # example
 "#;
 
+/// The settings that the example turns on, so that a node behind a local proxy does not treat every client as root.
+const ACTIVE: [(&str, &str); 2] = [("auth", "on"), ("root_token_file", "/etc/quorate/root-token")];
 const EXAMPLE_MARK: &str = "  # example";
 const COMMENT_WIDTH: usize = 100;
 
@@ -73,7 +75,12 @@ fn the_defaults_in_the_example_are_those_that_a_node_uses() {
         );
         (settings.into_config().expect("a valid configuration"), others)
     };
-    let defaults = uncommented(|line| !line.ends_with(EXAMPLE_MARK));
+    let mut defaults = uncommented(|line| !line.ends_with(EXAMPLE_MARK));
+    let active = (defaults.accounts.auth.take(), defaults.accounts.root_token_file.take());
+    assert!(
+        matches!(active, (Some(_), Some(_))),
+        "the example must turn accounts on"
+    );
     assert!(defaults.storage.log_bytes_max.is_some(), "nothing was uncommented");
     assert_eq!(in_effect(defaults), in_effect(Settings::default()));
 }
@@ -146,6 +153,9 @@ fn example_entry(setting: &Arg, help: &Help) -> String {
     let mut text = comment(&format!("{meaning}."));
     if let DefaultValue::Described(description) = help.default {
         text += &comment(&format!("Default: {description}."));
+    }
+    if let Some((_, value)) = ACTIVE.iter().find(|(active, _)| key == active) {
+        return format!("\n{text}{key} = {value:?}\n");
     }
     let (value, remark) = match (help.default, help.example) {
         (DefaultValue::Fixed(value, None), _) => (value, String::new()),
