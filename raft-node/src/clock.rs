@@ -70,7 +70,7 @@ impl Clock {
         leadership
     }
 
-    /// Returns the replicated clock as seen by this node as the leader of `term`.
+    /// Returns the current value of the replicated clock, in milliseconds. This node must be the leader of `term`.
     pub fn elapsed_ms(&self, term: u64, applied_ms: u64) -> u64 {
         self.leadership(term, applied_ms).elapsed_ms()
     }

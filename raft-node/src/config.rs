@@ -369,7 +369,7 @@ pub fn parse_initial_cluster(text: &str) -> Result<Vec<InitialMember>, InvalidCo
     let mut members = Vec::new();
     for entry in text.split(',') {
         let [id, peer_addr, client_url] = entry.split('=').collect::<Vec<_>>()[..] else {
-            refuse!("initial-cluster: {entry:?} is not ID=PEER=URL, such as 1=10.0.0.1:7701=http://10.0.0.1:7700");
+            refuse!("initial-cluster: {entry:?} is not ID=PEER=URL, such as 1=10.0.0.1:7201=http://10.0.0.1:7101");
         };
         let plain = !id.is_empty() && !id.starts_with('0') && id.bytes().all(|byte| byte.is_ascii_digit());
         let id = match id.parse::<u64>() {

@@ -97,8 +97,10 @@ pub async fn serve_tls(
     serve_with(listener, Some(tls), service, Router::new(), shutdown).await
 }
 
-/// Serves the API and `other_routes` on one listener. `other_routes` are the routes of other protocols that use the same
-/// `service`, so all protocols share its limits, its audit and the limit on connections.
+/// Serves the API and `other_routes`, the routes of other protocols, on one listener.
+///
+/// The limits and time-outs of connections apply to all routes. The middleware of `/v1` does not, so the other routes
+/// must use `service` themselves for authentication, admission and the audit.
 ///
 /// # Errors
 /// The same as for [`serve`].

@@ -43,7 +43,7 @@ pub struct Updates;
 
 #[derive(Debug, Default)]
 struct Counter {
-    /// The event indexes of acknowledged additions, by the value that each one read.
+    /// The event indexes of acknowledged increments, by the value that the counter had before each one.
     by_from: BTreeMap<u64, Vec<u64>>,
     acknowledged: u64,
     unknown: u64,

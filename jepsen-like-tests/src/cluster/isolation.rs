@@ -37,7 +37,7 @@ pub struct Isolation {
 }
 
 impl Isolation {
-    /// Returns the folder for a cluster's files and disk mounts. It disappears with the last process inside.
+    /// Returns the folder for a cluster's files and disk mounts. It exists until the namespaces' last process exits.
     pub(super) fn folder(&self) -> &Path {
         &self.folder
     }

@@ -31,7 +31,7 @@ use crate::tasks::spawn_critical;
 const ENTRIES_IN_FLIGHT_MAX: usize = 2;
 /// The maximum number of commands in one entry. It bounds the time that applying the entry takes.
 const BATCH_COMMANDS_MAX: usize = 1024;
-/// The maximum bytes in one entry, not counting the command that crosses the limit (at most a little over 4 MiB).
+/// An entry takes no more commands once it has this many bytes. Its last command may have a little over 4 MiB.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of queued commands. Beyond it, new ones are refused with 429. At 10,000 commands a second, a full
 /// queue already means a wait of 0.4 s.

@@ -260,7 +260,7 @@ fn message(shared: &Shared, reader: &Reader, data: &[u8]) -> Result<(), Fault> {
     let sent = shared.texts.number(&message.text);
     let mut seen = shared.stats();
     if last > 0 && message.seq != last + 1 {
-        // A duplicate also counts as missing, because no subscriber may receive a message twice.
+        // This counter holds both kinds of error: skipped messages and repeated ones.
         seen.missing += message.seq.abs_diff(last + 1);
     }
     if let Some(sent) = sent

@@ -102,7 +102,7 @@ impl Format for JsonLines {
         &self.old_names
     }
 
-    /// Finds the longest prefix of the file whose last lines match the room's newest messages.
+    /// Finds how many lines were imported before: the longest start of the file that ends with the room's newest messages.
     fn scan_history(&mut self, newest: &[Message]) -> ControlFlow<()> {
         let there: Vec<u64> = newest.iter().map(fingerprint).collect();
         let fits = |lines: &usize| {

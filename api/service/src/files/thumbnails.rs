@@ -27,7 +27,7 @@ use crate::files::store::FileStore;
 /// The maximum width or height of a thumbnail.
 pub const SIDE_MAX: u32 = 2048;
 /// Limits on the original: its file size, its pixels (a phone's 50 megapixels fit), and the memory for the pixels plus
-/// the decoder. Exceeding one gives 422. The thumbnail is made after the file is freed, so it needs no extra memory.
+/// the decoder. Exceeding one gives 422. The file's bytes are freed after decoding, which leaves memory for the thumbnail.
 const FILE_BYTES_MAX: u64 = 32 << 20;
 const PIXELS_MAX: u64 = 52_000_000;
 const DECODED_BYTES_MAX: u64 = 160 << 20;

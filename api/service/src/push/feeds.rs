@@ -181,6 +181,6 @@ fn remove_delivered(due: &mut Vec<Due>, answer: FeedReply) {
     due.retain(|due| {
         revisions
             .get(&due.mark.user.0)
-            .is_none_or(|revisions| *revisions < due.mark.rev.0)
+            .is_none_or(|revision| *revision < due.mark.rev.0)
     });
 }

@@ -36,7 +36,7 @@ async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover()
     );
     load.stop().await.unwrap();
 
-    // Kill a follower too, so that the leader does not yet know that it has lost its quorum.
+    // Kill a third node. It is a follower, so the leader lives on and at first does not know that its quorum is gone.
     let left: Vec<u64> = cluster
         .ids()
         .into_iter()

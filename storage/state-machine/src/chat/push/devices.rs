@@ -131,7 +131,7 @@ impl Rules for PutDevice {
 }
 
 /// Removes the user's devices that point to a dead endpoint. A device whose endpoint has changed in the meantime is
-/// kept. Root only: the node that tried to deliver proposes it.
+/// kept. Only root may do this. A node proposes it as root after it has failed to deliver a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ForgetDevice {
     pub user: UserId,

@@ -293,7 +293,7 @@ impl Merge {
         let events = positions.collect::<Vec<_>>().into_iter().zip(kept.into_values());
         FeedPage {
             news: events
-                .map(|(position, events)| FeedEvent { position, ..events })
+                .map(|(position, event)| FeedEvent { position, ..event })
                 .collect(),
             next: Position {
                 revision: complete,
