@@ -234,7 +234,7 @@ async fn a_snapshot_is_asked_of_each_node_itself() {
     assert_eq!(leader.asked(), ["GET /v1/cluster ", "POST /v1/cluster/snapshot "]);
     let failure = leader.run("node snapshot").await.expect_err("one is dead");
     assert!(
-        matches!(&failure, Failure::Detected(503, "unavailable", why) if why.starts_with("node 2: ")),
+        matches!(&failure, Failure::Detected(503, "unavailable", why) if why.contains("on node 2: ")),
         "{failure:?}"
     );
     let posts = leader.asked().iter().filter(|asked| asked.starts_with("POST")).count();

@@ -72,7 +72,7 @@ async fn no_error_and_no_help_shows_a_secret() {
         (&format!("{NODE} --root-token-file"), "two-words", "line 1"),
         (&format!("{NODE} --root-token-file"), "certs/node-1.key", "not a token"),
         (&format!("{NODE} --join"), &url, "http://HOST:PORT"),
-        (&format!("{NODE} --session-ttl"), TOKEN, "not a time"),
+        (&format!("{NODE} --session-ttl"), TOKEN, "expected a time"),
         ("serve --auth", TOKEN, "possible values"),
         ("serve --config", "value.toml", "line 1: invalid type"),
         ("serve --config", "variant.toml", "unknown variant"),
