@@ -58,7 +58,8 @@ pub(crate) fn caller(accounts: &Accounts, headers: &HeaderMap) -> Result<Result<
     }
     if accounts.enforced {
         return Ok(Err(Problem::unauthenticated(
-            "accounts are enforced: sign in with POST /v1/sessions, and send the token as Authorization: Bearer",
+            "accounts are enforced: sign in with POST /v1/sessions and send the token as Authorization: Bearer, or run \
+             `quorate login` and set QUORATE_TOKEN",
         )));
     }
     Ok(match user {

@@ -105,12 +105,19 @@ pub fn avatar(value: &str) -> Result<(), Rejection> {
 
 /// Checks for an `https://` URL or a file id.
 pub fn avatar_or_file(value: &str) -> Result<(), Rejection> {
-    value.parse::<FileId>().map(drop).or_else(|_| avatar(value))
+    match value.parse::<FileId>() {
+        Ok(_) => Ok(()),
+        Err(_) if value.starts_with("https://") => avatar(value),
+        Err(_) => Err(bad("avatar must be an https:// URL or the id of a file")),
+    }
 }
 
 /// Checks for 1–255 bytes without control characters. Rejects paths, because clients save files under this name.
 pub fn file_name(value: &str) -> Result<(), Rejection> {
-    if matches!(value, "" | "." | "..") || value.contains(['/', '\\']) {
+    if value.is_empty() {
+        return Err(bad("name must not be empty"));
+    }
+    if matches!(value, "." | "..") || value.contains(['/', '\\']) {
         return Err(bad("name must be a file name, not a path"));
     }
     label("name", value, 255)

@@ -57,7 +57,9 @@ pub(crate) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
                 device: Some(SESSION.to_owned()),
                 ..OpenSession::default()
             };
-            let session = client.open_session(&user.user, &session).await?;
+            let hint = || "the export of another user signs in as that user".to_owned();
+            let session = client.open_session(&user.user, &session).await;
+            let session = session.map_err(|error| Failure::from(error).with_hint(hint()))?;
             let user_client = client.with_token(Some(&session.token))?;
             let person = fetch_user_data(&user_client, user).await;
             user_client.sign_out().await?;

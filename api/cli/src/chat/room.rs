@@ -228,7 +228,12 @@ impl Room {
                 })
             }
             Room::Members { room, limit } => members(&client, &room, limit, output).await,
-            Room::Join { room } => put(&client, &room, &acting().await?, None, output).await,
+            Room::Join { room } => match put(&client, &room, &acting().await?, None, output).await {
+                Err(Failure::Client(error)) if matches!(error.code(), Some("not_a_member" | "forbidden")) => {
+                    Err(Failure::Client(error).with_hint("ask an owner or a moderator for an invitation".to_owned()))
+                }
+                result => result,
+            },
             Room::Leave { room } => remove(&client, &room, &acting().await?, output).await,
             Room::Add { room, user, role } => put(&client, &room, &user, role, output).await,
             Room::Remove { room, user } => remove(&client, &room, &user, output).await,

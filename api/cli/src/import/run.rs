@@ -290,10 +290,13 @@ impl Importer<'_> {
     }
 
     fn with_resume_hint(&self, failure: Failure) -> Failure {
-        failure.with_hint(format!(
-            "{} lines were sent; run the same import again to resume",
-            self.summary.sent
-        ))
+        let advice = match &failure {
+            Failure::Client(error) if error.code() == Some("forbidden") => {
+                "importing senders and times needs an admin or root, and the room stays"
+            }
+            _ => "run the same import again to resume",
+        };
+        failure.with_hint(format!("{} lines were sent; {advice}", self.summary.sent))
     }
 
     async fn send(&mut self, source: &Source, batch: Batch) -> Result<(), Failure> {

@@ -35,15 +35,17 @@ impl SignInLimiter {
         let address = client_address::network(address);
         // Check the address first, so that a blocked address cannot fill `by_user` with invented user names.
         let by_address = self.by_address.check(&address).retry_after_s().map(with_jitter_s);
-        let by_user = || self.by_user.check(&(address, user.into())).retry_after_s();
-        match by_address.or_else(by_user) {
-            None => Ok(address),
-            Some(seconds) => Err(Error::new(
-                Kind::Refused(Code::RateLimited),
-                "too many attempts to sign in from this address",
-            )
-            .with_retry_after_s(seconds)),
-        }
+        let (seconds, detail) = match by_address {
+            Some(seconds) => (seconds, "too many attempts to sign in or sign up from this address"),
+            None => match self.by_user.check(&(address, user.into())).retry_after_s() {
+                Some(seconds) => (
+                    seconds,
+                    "too many attempts to sign in or sign up as this user from this address",
+                ),
+                None => return Ok(address),
+            },
+        };
+        Err(Error::new(Kind::Refused(Code::RateLimited), detail).with_retry_after_s(seconds))
     }
 }
 

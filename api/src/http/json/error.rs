@@ -44,10 +44,21 @@ fn without_value(message: &str) -> String {
             let expected = message
                 .rsplit_once(separator)
                 .filter(|_| !message.contains("`, there are no "));
-            return expected.map_or(what.to_owned(), |(_, expected)| format!("{what}, expected {expected}"));
+            return expected.map_or(what.to_owned(), |(_, expected)| {
+                format!("{what}, expected {}", without_rust_type(expected))
+            });
         }
     }
     message.to_owned()
+}
+
+/// Replaces the name of a Rust integer type at the start of `expected` with ordinary words.
+fn without_rust_type(expected: &str) -> String {
+    let (first, rest) = expected.split_at(expected.find(' ').unwrap_or(expected.len()));
+    match first {
+        "u8" | "u16" | "u32" | "u64" => format!("a whole number from 0 that fits in {} bits{rest}", &first[1..]),
+        _ => expected.to_owned(),
+    }
 }
 
 /// A writer that keeps only the two ends of a long text. Once escaped, a string from a body can be six times as long as

@@ -57,7 +57,7 @@ pub(super) async fn unreact(call: Call) -> Result<Response, Problem> {
 
 async fn set(call: Call, there: bool) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
-    let (room, seq, key) = (call.name("room")?, call.seq("seq")?, call.name("key")?);
+    let (room, seq, key) = (call.name("room")?, call.seq("seq")?, call.text("key")?);
     check_key(&key).map_err(Problem::refused)?;
     let react = React { room, seq, key, there };
     let committed = call.write(intent, react).await?;

@@ -44,7 +44,7 @@ async fn an_error_repeats_no_value() {
             "PUT",
             "/v1/locks/l",
             json!({"owner": "a", "ttl_ms": -73_519_946}),
-            "ttl_ms: invalid value, expected u64",
+            "ttl_ms: invalid value, expected a whole number from 0",
         ),
         (
             "PUT",

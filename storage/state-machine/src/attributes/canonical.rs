@@ -51,7 +51,7 @@ fn explain(text: &str, at: usize) -> String {
     let error = (text.len() <= EXPLAINED_BYTES_MAX).then(|| serde_json::from_str::<Value>(text).err());
     match error.flatten() {
         Some(error) => format!("not JSON: {error}"),
-        None => format!("not JSON, or nested too deeply, at byte {at}"),
+        None => format!("the JSON is nested too deeply, or malformed after its first {at} bytes"),
     }
 }
 

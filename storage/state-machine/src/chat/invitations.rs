@@ -193,7 +193,7 @@ impl TypedQuery for ListInvited {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invited>, Stop> {
         let found = read.require_room(&self.room)?;
-        RoomAccess::of(read, who, &self.room, &found)?.check_set_role(false, None, Role::Member, false)?;
+        RoomAccess::of(read, who, &self.room, &found)?.check_list_invited()?;
         let range = KeyGroup::of::<at::Invitation>(found.room).range(read.space);
         let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
         let invited = rows.iter().map(|(key, value)| {

@@ -371,6 +371,8 @@ pub enum RoomAction {
     MentionRoom,
     Ban,
     Settings,
+    ListInvited,
+    ListRedactions,
 }
 
 /// An action that only root may perform, mostly on behalf of a node. Some are also open to admins.
@@ -696,6 +698,12 @@ impl RoomAction {
             }
             RoomAction::Ban => {
                 format!("only owners and moderators may manage bans in the room \"{room}\", and they cannot be banned")
+            }
+            RoomAction::ListInvited => {
+                format!("only owners and moderators may see who is invited to the room \"{room}\"")
+            }
+            RoomAction::ListRedactions => {
+                format!("only owners and moderators may see the bulk redactions of others in the room \"{room}\"")
             }
             RoomAction::Settings => {
                 format!("only owners may change the join and retention settings of the room \"{room}\"")

@@ -287,7 +287,7 @@ impl TypedQuery for ListRedactions {
             });
         }
         if shown.is_empty() && !moderates {
-            let (rule, room) = (crate::engine::refusal::RoomAction::Redact, self.room.clone());
+            let (rule, room) = (crate::engine::refusal::RoomAction::ListRedactions, self.room.clone());
             return Err(Refusal::NotAllowed { rule, room }.into());
         }
         Ok(shown)

@@ -69,7 +69,7 @@ impl<'de> Deserialize<'de> for Mentions {
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Mentions, E> {
                 match text {
                     ROOM => Ok(Mentions::Room),
-                    _ => Err(E::custom("mentions must be a list of users or \"room\"")),
+                    _ => Err(E::custom("expected a list of users or \"room\"")),
                 }
             }
 

@@ -111,6 +111,10 @@ impl<'a> RoomAccess<'a> {
         )
     }
 
+    pub(crate) fn check_list_invited(&self) -> Result<(), Stop> {
+        self.check(self.is_moderator(), RoomAction::ListInvited)
+    }
+
     /// Checks that the caller may mention the whole room.
     pub(crate) fn check_mention_room(&self) -> Result<(), Stop> {
         self.check(self.is_moderator(), RoomAction::MentionRoom)
