@@ -427,7 +427,7 @@ fn same_as_must_name_a_drained_node_with_the_same_hash() {
     let nobody = format!("send a 0-10 -> 1\ndrain 2 same 1 {hash}");
     assert_eq!(error(&nobody), "room r: node 1 was not drained before 2");
     let other = format!("send a 0-10 -> 1\ndrain 1 -> 1:a\ndrain 2 same 1 {hash}");
-    assert!(error(&other).contains(&format!("and not {hash}")), "{}", error(&other));
+    assert!(error(&other).contains(&format!("expects {hash}")), "{}", error(&other));
 }
 
 #[test]
