@@ -213,17 +213,25 @@ async fn each_command_sends_the_expected_request() {
             Some((200, json!({"leader": 3}))),
             "POST /v1/cluster/transfer {}",
         ),
-        (
-            "node transfer --to 2",
-            Some((200, json!({"leader": 2}))),
-            r#"POST /v1/cluster/transfer {"to":2}"#,
-        ),
         ("node list", None, "GET /v1/cluster "),
     ] {
         let leader = Leader::start(vec![answer], Vec::new()).await;
         leader.run(line).await.expect(line);
         assert_eq!(leader.asked(), [asked], "{line}");
     }
+}
+
+#[tokio::test]
+async fn leadership_is_transferred_only_to_a_reachable_node() {
+    let leader = Leader::start(vec![Some((200, json!({"leader": 2})))], Vec::new()).await;
+    leader.run("node transfer --to 2").await.expect("node 2 is a follower");
+    assert_eq!(leader.asked()[1..], [r#"POST /v1/cluster/transfer {"to":2}"#]);
+
+    let mut status = cluster(json!([]));
+    status["nodes"][1]["state"] = json!("unreachable");
+    let url = testing::serve(move |method, _, _| (method == "GET").then(|| (200, status.clone()))).await;
+    let failure = run_at(&url, "node transfer --to 2").await.expect_err("node 2 is down");
+    assert!(matches!(&failure, Failure::Detected(409, ..)), "{failure:?}");
 }
 
 #[tokio::test]

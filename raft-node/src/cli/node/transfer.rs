@@ -25,6 +25,19 @@ pub(crate) struct Transfer {
 
 impl Transfer {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
+        if let Some(to) = self.to {
+            // A transfer to a node that is down fails, but still makes the leader step down.
+            let cluster = client.cluster().await?;
+            let is_down = cluster
+                .nodes
+                .iter()
+                .any(|node| node.id == to && node.state == "unreachable");
+            // A node that knows no leader may itself be cut off from the others.
+            if is_down && cluster.leader.is_some() {
+                let why = format!("node {to} is unreachable, so it cannot become the leader: see `quorate status`");
+                return Err(Failure::conflict(why));
+            }
+        }
         let leader = client.transfer(self.to).await?;
         output.value(&NewLeader { leader }, || format!("node {leader} leads now"))
     }
