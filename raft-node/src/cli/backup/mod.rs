@@ -56,6 +56,11 @@ Examples:
 To create a key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
 Keep a copy of the key elsewhere. Without it, the backups cannot be read.";
 
+const CREATE_HELP: &str = "\
+--timeout does not limit the whole backup. Each request to the cluster may take 60 s longer than
+--timeout, because a node must first write its state to disk. If a majority of the nodes is
+unavailable, the command therefore gives up only after --timeout plus 60 s.";
+
 const RESTORE_HELP: &str = "\
 A restored backup starts a new cluster, which may have any number of nodes:
   1. Stop all nodes, and move their data directories away.
@@ -74,6 +79,7 @@ If the restore is interrupted, run the same command again to resume it.";
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Backup {
     /// Back up a running cluster. If the backup is interrupted, run the command again to resume it
+    #[command(after_help = CREATE_HELP)]
     Create(create::Create),
     /// Check a backup for damage by reading all of it and verifying its checksums
     Verify(verify::Verify),
@@ -100,6 +106,18 @@ impl DestinationArgs {
     fn open(&self, output: &Output) -> Result<(Destination, Option<Key>), Failure> {
         let key = self.key_file.as_deref().map(Key::read).transpose()?;
         Ok((Destination::parse(&self.place, output)?, key))
+    }
+
+    /// Adds a hint to a failure to find a backup if PLACE is the folder of one backup.
+    fn explain_not_found(&self, failure: Failure) -> Failure {
+        let path = self.place.trim_end_matches('/');
+        let (parent, name) = path.rsplit_once('/').unwrap_or((".", path));
+        match failure {
+            Failure::Detected(404, ..) if folder::time_of(name).is_some() => failure.with_hint(format!(
+                "PLACE is the folder of one backup, so give its name separately: {parent}/ {name}"
+            )),
+            failure => failure,
+        }
     }
 }
 
@@ -171,6 +189,20 @@ mod tests {
             (Ok(SECOND), Ok(DAY * 366))
         );
         assert!(parse_interval("999ms").is_err() && parse_interval("367d").is_err());
+    }
+
+    #[test]
+    fn the_folder_of_one_backup_as_place_gets_a_hint() {
+        let explained = |path: &str| {
+            DestinationArgs {
+                place: path.to_owned(),
+                key_file: None,
+            }
+            .explain_not_found(Failure::not_found(String::new()))
+        };
+        let failure = explained("bk/quorate-20260101T000000Z/");
+        assert!(matches!(failure, Failure::WithHint { hint, .. } if hint.ends_with(" bk/ quorate-20260101T000000Z")));
+        assert!(matches!(explained("bk/daily"), Failure::Detected(404, ..)));
     }
 
     #[test]

@@ -28,7 +28,7 @@ pub(crate) struct Restore {
     /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
     backup: Option<String>,
     /// The data directory to restore into. It is created if it does not exist
-    #[arg(long, value_name = "DIR", required_unless_present = "room", conflicts_with = "room")]
+    #[arg(long, value_name = "DIR", required_unless_present_any = ["room", "to", "work_dir"], conflicts_with = "room")]
     data_dir: Option<PathBuf>,
     /// Restore only this room, into the running cluster
     #[arg(long, value_name = "ROOM")]
@@ -55,7 +55,8 @@ struct Restored {
 impl Restore {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (destination, key) = self.stored.open(output)?;
-        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await?;
+        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await;
+        let folder = folder.map_err(|failure| self.stored.explain_not_found(failure))?;
         if folder.manifest.cluster_version > VERSION_MAX {
             return Err(Failure::Usage(format!(
                 "{} has cluster version {}, but this program supports only up to {VERSION_MAX}: use a newer one",
@@ -98,6 +99,10 @@ pub(in crate::cli) fn next_steps(dir: &str) -> String {
 }
 
 async fn restore_data_dir(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<FileCounts, Failure> {
+    if dir.exists() && !dir.is_dir() {
+        let why = anyhow::anyhow!("--data-dir: {} is not a directory", dir.display());
+        return Err(Failure::Local(why));
+    }
     let taken_at = folder.manifest.taken_at.parse::<Timestamp>().unwrap_or_default();
     let begins_us = cluster_start_us(u64::try_from(taken_at.as_millisecond()).unwrap_or_default(), output);
     let seed = SeedDir::begin(dir, &format!("the backup {}", folder.name)).map_err(|error| match error {

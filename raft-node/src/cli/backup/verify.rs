@@ -35,7 +35,8 @@ struct Verified {
 impl Verify {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         let (destination, key) = self.stored.open(output)?;
-        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await?;
+        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await;
+        let folder = folder.map_err(|failure| self.stored.explain_not_found(failure))?;
         let manifest = &folder.manifest;
         let mut progress = Progress::counting("MiB", &folder.name, manifest.bytes >> 20, 0);
         let pieces = folder.state_pieces()?;
