@@ -35,8 +35,8 @@ pub struct Locks {
     /// The number of locks
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count(LOCKS_MAX))]
     locks: u64,
-    /// How long each client holds a lock before it releases it, at most 4s
-    #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_time_or_zero)]
+    /// How long each client holds a lock before it releases it, less than 5s
+    #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_hold)]
     #[serde(serialize_with = "seconds")]
     hold: Duration,
     /// The longest time that a client waits for a lock
@@ -49,6 +49,12 @@ pub struct Locks {
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) aim: GeneratorArgs,
+}
+
+/// Parses `--hold`, which the workload limits to less than half of its locks' ttl.
+fn parse_hold(text: &str) -> Result<Duration, String> {
+    let hold = parse_time_or_zero(text).ok().filter(|hold| hold.as_secs() < 5);
+    hold.ok_or_else(|| "expected a time of less than 5s, such as 0, 5ms or 2.5s".to_owned())
 }
 
 impl Locks {

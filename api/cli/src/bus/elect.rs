@@ -12,9 +12,9 @@ use tokio::sync::mpsc;
 
 use super::lock::run::renewals::{Lease, RESULTS_CAPACITY, RenewalResult, Renewer};
 use super::lock::run::supervisor::{GuardedCommand, Outcome};
-use super::lock::run::timing::{LeaseTiming, TTL_MIN};
+use super::lock::run::timing::LeaseTiming;
 use super::lock::run::{RELEASE_TIMEOUT, clock};
-use super::lock::{default_owner, ms, parse_json, parse_ttl};
+use super::lock::{default_owner, ms, parse_json, parse_run_ttl};
 use crate::follow::{Outage, until_ctrl_c};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_name};
@@ -54,7 +54,7 @@ pub struct Elect {
     id: Option<String>,
     /// How long a candidate stays in the election without sending a heartbeat, from 1s to 60m. If the leader misses
     /// this limit, the next candidate becomes leader
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_ttl, conflicts_with_all = ["show", "watch"])]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_run_ttl, conflicts_with_all = ["show", "watch"])]
     ttl: Duration,
     /// Any JSON value to publish with this candidate's name, such as its address
     #[arg(long, value_name = "JSON", value_parser = parse_json, conflicts_with_all = ["show", "watch"])]
@@ -89,9 +89,6 @@ impl Elect {
         }
         if self.watch {
             return until_ctrl_c(self.follow(&client, output)).await;
-        }
-        if self.ttl < TTL_MIN {
-            return Err(Failure::Usage("`quorate elect` needs a --ttl of at least 1 s".into()));
         }
         Box::pin(self.campaign(&client, output)).await
     }

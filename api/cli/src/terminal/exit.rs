@@ -114,7 +114,11 @@ impl Failure {
 
     fn text(&self) -> String {
         match self {
-            Failure::Client(error) => error.to_string(),
+            // The node names the header that `--as` sets.
+            Failure::Client(error) => error
+                .to_string()
+                .replace("the X-Quorate-User header", "--as and QUORATE_AS")
+                .replace("X-Quorate-User", "--as"),
             Failure::Usage(text) | Failure::Detected(_, _, text) | Failure::OutcomeUnknown(text) => text.clone(),
             Failure::Local(error) => format!("{error:#}"),
             Failure::WithHint { failure, hint } => format!("{}; {hint}", failure.text()),
@@ -219,13 +223,17 @@ pub fn usage(error: &clap::Error) -> ExitCode {
     // `args()` would panic on an argument that is not UTF-8, which may be the very error being reported.
     let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
     let args: Vec<String> = args.collect();
-    let text = without_secrets(error, &args);
+    // Rust's message for an invalid integer does not say what is expected.
+    let text = without_secrets(error, &args).replace(
+        "invalid digit found in string",
+        "expected a whole number of digits only, without a unit",
+    );
     if wants_json(args.into_iter(), std::env::var("QUORATE_OUTPUT").ok()) {
         let first = text.lines().next().unwrap_or_default().trim_start_matches("error: ");
         return Failure::Usage(first.to_owned()).report(&Output::new(Format::Json));
     }
     match text == error.to_string() {
-        // Nothing was redacted, so clap can print the error in colour.
+        // The text is unchanged, so clap can print the error in colour.
         true => drop(error.print()),
         false => print_last_line(text.trim_end().to_owned()),
     }

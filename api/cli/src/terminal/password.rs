@@ -60,7 +60,7 @@ fn read_line(input: impl BufRead) -> Result<Password, Failure> {
     }
     let decoded = secret::decoded(&bytes);
     let text = std::str::from_utf8(&decoded)
-        .map_err(|_| failed(anyhow::anyhow!("the input is not text: send it as UTF-8")))?;
+        .map_err(|_| failed(anyhow::anyhow!("the input is not UTF-8: send it as UTF-8")))?;
     let line = text.split('\n').next().unwrap_or_default();
     let line = line.strip_suffix('\r').unwrap_or(line);
     if line.is_empty() {

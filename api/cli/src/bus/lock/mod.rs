@@ -109,6 +109,11 @@ pub(super) fn parse_ttl(text: &str) -> Result<Duration, String> {
     duration::parse(text, range)
 }
 
+/// Parses the ttl for `lock run` and `elect`, which need time to stop their command before it expires.
+pub(super) fn parse_run_ttl(text: &str) -> Result<Duration, String> {
+    duration::parse(text, run::timing::TTL_MIN..=Duration::from_millis(LOCK_TTL_MS_MAX))
+}
+
 /// Parses the value of `--wait`, where 0 means not to wait.
 fn parse_wait(text: &str) -> Result<Duration, String> {
     duration::parse(text, Duration::ZERO..=Duration::from_millis(LOCK_WAIT_MS_MAX))

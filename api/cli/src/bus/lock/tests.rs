@@ -126,6 +126,7 @@ fn invalid_command_lines_are_refused() {
         "lock acquire deploy --data {",
         "lock run deploy",
         "lock run deploy --",
+        "lock run deploy --ttl 999ms -- true",
         "lock run -- true",
     ] {
         assert!(

@@ -25,12 +25,12 @@ pub(crate) use child::RunChild;
 pub(crate) use watchdog::RunWatchdog;
 
 use super::acquire::{LockOptions, explain_refusal};
-use super::parse_wait;
+use super::{parse_run_ttl, parse_wait};
 use crate::terminal::exit::Failure;
 use crate::terminal::signals::{Signals, signal_exit_code};
 use renewals::{Lease, RESULTS_CAPACITY, Renewer};
 use supervisor::{GuardedCommand, Outcome};
-use timing::{LeaseTiming, TTL_MIN};
+use timing::LeaseTiming;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -62,7 +62,8 @@ Exit codes:
 pub(crate) const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("ttl", |ttl| ttl.value_parser(parse_run_ttl)
+          .help("Time to live: the lock expires after this time unless it is renewed; 1s to 60m")))]
 pub struct Run {
     lock: String,
     #[command(flatten)]
@@ -77,11 +78,6 @@ pub struct Run {
 
 impl Run {
     pub(crate) async fn run(self, client: &Client) -> Result<(), Failure> {
-        if self.terms.ttl < TTL_MIN {
-            return Err(Failure::Usage(
-                "`quorate lock run` needs a --ttl of at least 1 s".into(),
-            ));
-        }
         let mut signals = Signals::listen().map_err(Failure::local)?;
         // Installing a handler also overrides an inherited "ignore SIGCHLD". With that setting the kernel would reap
         // the command itself, so its exit code would be lost and its process id could be reused. The command starts
