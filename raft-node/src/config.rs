@@ -236,7 +236,9 @@ impl Config {
             refuse!("https:// client URLs are supported only from cluster version {ENCRYPTED_URLS} on");
         }
         if self.accounts.enforced && self.accounts.root_token.is_none() {
-            refuse!("root-token-file: required when accounts are enforced, because the administrator needs a token");
+            refuse!(
+                "root-token-file or QUORATE_ROOT_TOKEN: required with --auth on, because the administrator needs a token"
+            );
         }
         if !(SESSION_TTL_MS_MIN..=SESSION_TTL_MS_MAX).contains(&self.accounts.session_ttl_ms) {
             refuse!(

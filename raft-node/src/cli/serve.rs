@@ -75,7 +75,10 @@ impl Serve {
         let mut advice = config.advice();
         advice.extend(token_file.as_deref().and_then(root_token::warning));
         advice.extend(issuers::warnings(&config.accounts.issuers));
+        advice.extend(token_file.as_ref().and_then(|_| root_token::ignored_variable_warning()));
+        let filter_warning = filter.as_deref().and_then(logging::filter_warning);
         if self.check {
+            advice.extend(filter_warning);
             logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
             if replace_if_empty {
                 config.id = self_replacement::successor_in_directory(&config).unwrap_or(config.id);
@@ -83,6 +86,10 @@ impl Serve {
             return check::run(&config, advice, output);
         }
         let logging = Logging::start(format, filter.as_deref())?;
+        if let Some(warning) = filter_warning {
+            // The filter itself may suppress a warning in the log.
+            output.warn("log_filter", &warning);
+        }
         for advice in advice {
             tracing::warn!("{advice}");
         }

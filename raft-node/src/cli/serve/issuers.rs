@@ -31,7 +31,7 @@ pub(super) struct IssuerSettings {
 }
 
 #[derive(Debug, Clone, PartialEq, Deserialize)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "audience must be a string or a list of strings")]
 enum Audience {
     One(String),
     Any(Vec<String>),

@@ -9,11 +9,12 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
-use quorate_client::secret::redact;
+use quorate_client::secret::{redact, redact_quoted};
 use raft_node::tasks::wait_at_most;
 use serde::Deserialize;
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::LevelFilter;
 
 /// The maximum number of queued lines. Further lines are dropped. At the default log level only a stalled reader fills
 /// the queue; a filter such as `debug` can fill it under load. `tracing_appender` limits lines, not bytes.
@@ -81,6 +82,21 @@ pub(super) fn parse_filter(filter: Option<&str>) -> Result<EnvFilter, String> {
     EnvFilter::try_new(filter.unwrap_or(FILTER)).map_err(|error| format!("log-filter: {error}"))
 }
 
+/// Returns a warning about a word that is neither a level nor one of our modules. `EnvFilter` takes any such word as
+/// the start of a module's name, so the filter `warning` turns off all logging.
+pub(super) fn filter_warning(filter: &str) -> Option<String> {
+    let word = filter.split(',').map(str::trim).find(|word| {
+        let is_ours = |name: &&str| word.starts_with(name) || name.starts_with(word);
+        !word.contains(['=', '[', ']'])
+            && word.parse::<LevelFilter>().is_err()
+            && !["quorate", "raft_node", "openraft"].iter().any(is_ours)
+    })?;
+    Some(redact_quoted(&format!(
+        "log-filter: {word:?} is neither a level nor a module of Quorate, so the node may log nothing: the levels are \
+         error, warn, info, debug and trace"
+    )))
+}
+
 /// A writer that removes secrets which a library or a URL has put into a log line. Each write is one whole line.
 struct Redacting<W>(W);
 
@@ -124,6 +140,24 @@ mod tests {
 
         fn flush(&mut self) -> std::io::Result<()> {
             Ok(())
+        }
+    }
+
+    #[test]
+    fn a_word_that_is_no_level_and_no_module_causes_a_warning() {
+        for filter in ["warning", "raft_node=debug,verbose"] {
+            assert!(filter_warning(filter).is_some(), "{filter}");
+        }
+        for filter in [
+            FILTER,
+            "",
+            "WARN",
+            "off",
+            "raft",
+            "info,quorate_api::push",
+            "hyper=debug",
+        ] {
+            assert_eq!(filter_warning(filter), None, "{filter}");
         }
     }
 

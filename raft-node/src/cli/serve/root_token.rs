@@ -118,6 +118,12 @@ impl Watch {
     }
 }
 
+/// Returns a warning if the environment holds a token. Call it only if a token file is set.
+pub(super) fn ignored_variable_warning() -> Option<String> {
+    let is_set = std::env::var_os(VARIABLE).is_some_and(|token| !token.is_empty());
+    is_set.then(|| format!("{VARIABLE}: the node ignores this variable, because root-token-file is set"))
+}
+
 /// Returns a warning if the token looks like a comment, or if users other than the owner can access the file.
 pub(super) fn warning(file: &Path) -> Option<String> {
     let metadata = std::fs::metadata(file).ok()?;

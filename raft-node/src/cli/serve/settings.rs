@@ -22,7 +22,7 @@ pub(super) mod web;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use clap::{ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::secret;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -92,7 +92,7 @@ pub(super) fn definition() -> Command {
 pub(super) fn read_file(path: &Path) -> Result<Settings, Failure> {
     let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("config: {why}")))?;
     let text = String::from_utf8(secret::decoded(&bytes).into_owned())
-        .map_err(|_| Failure::Usage(format!("{}: the file is not text: save it as UTF-8", path.display())))?;
+        .map_err(|_| Failure::Usage(format!("{}: the file is not UTF-8: save it as UTF-8", path.display())))?;
     parse_file(&text).map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
 }
 
@@ -119,8 +119,12 @@ fn refuse_unknown_keys(text: &str) -> Result<(), String> {
     let Some(key) = keys.keys().find(|key| !known.contains(&key.get_ref().as_str())) else {
         return Ok(());
     };
-    let (name, known) = (key.get_ref(), known.join("`, `"));
-    let message = format!("unknown field `{name}`, expected one of `{known}`");
+    let name = key.get_ref();
+    let scored = known.iter().map(|known| (strsim::jaro(name, known), known));
+    let message = match scored.max_by(|a, b| a.0.total_cmp(&b.0)) {
+        Some((similarity, nearest)) if similarity > 0.8 => format!("unknown key `{name}`: did you mean {nearest}?"),
+        _ => format!("unknown key `{name}`: `quorate serve --help` lists the settings"),
+    };
     Err(describe_error(text, Some(key.span().start), &message))
 }
 
@@ -128,7 +132,37 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     toml::from_str(text).map_err(|error| describe_error(text, error.span().map(|span| span.start), error.message()))
 }
 
-/// Returns `message` with the number of the line that holds the byte `offset` of `text`.
+/// If the byte `offset` of `text` is in the value of a known key, returns an error that names the key and its form.
+fn describe_invalid_value(text: &str, offset: usize) -> Option<String> {
+    let line_start = text[..offset].rfind('\n').map_or(0, |at| at + 1);
+    let key = text[line_start..offset].split_once('=')?.0.trim();
+    // The parser's own message explains a wrong escape sequence better.
+    if text[line_start..].lines().next()?.contains('\\') {
+        return None;
+    }
+    let definition = definition();
+    let setting = definition.get_arguments().find(|setting| setting.get_id() == key)?;
+    Some(format!("{key} must be {}", expected_form(setting)?))
+}
+
+fn expected_form(setting: &Arg) -> Option<String> {
+    let choices = setting.get_possible_values();
+    let choices: Vec<String> = choices
+        .iter()
+        .map(|choice| format!("{:?}", choice.get_name()))
+        .collect();
+    Some(match setting.get_value_names()?.first()?.as_str() {
+        "BOOL" => "true or false, without quotes".to_owned(),
+        "N" | "BYTES" | "SECONDS" | "MS" => {
+            "a whole number without quotes or a unit, in the range that `quorate serve --help` gives".to_owned()
+        }
+        _ if !choices.is_empty() => choices.join(" or "),
+        form if setting.get_value_delimiter().is_some() => format!("a list of the form [\"{form}\", …]"),
+        form => format!("a quoted string of the form \"{form}\""),
+    })
+}
+
+/// Returns `message`, or a clearer one, with the number of the line that holds the byte `offset` of `text`.
 fn describe_error(text: &str, offset: Option<usize>, message: &str) -> String {
     let line = offset.map(|offset| text[..offset].matches('\n').count() + 1);
     let message = message.replace('\n', " ");
@@ -140,5 +174,7 @@ fn describe_error(text: &str, offset: Option<usize>, message: &str) -> String {
         Some(((kind, _), (_, expected))) => format!("{kind}: a string, expected {expected}"),
         None => secret::redact_quoted(&message),
     };
+    let clearer = offset.and_then(|offset| describe_invalid_value(text, offset));
+    let message = clearer.unwrap_or(message);
     line.map_or(message.clone(), |line| format!("line {line}: {message}"))
 }

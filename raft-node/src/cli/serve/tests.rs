@@ -82,9 +82,9 @@ fn each_setting_is_a_flag_a_variable_and_a_key_under_one_name() {
         assert_eq!(setting.get_env(), Some(variable.as_ref()));
         // Clap's own default would override the file.
         assert!(setting.get_default_values().is_empty(), "{key}");
-        // Use a value of the wrong type. Any error other than "unknown field" shows that a topic reads the key.
+        // Use a value of the wrong type. The error shows that a topic reads the key.
         let error = parse_file(&format!("{key} = [[1]]")).expect_err("no setting is a list of lists");
-        assert!(!error.contains("unknown field"), "{key}: {error}");
+        assert!(error.starts_with(&format!("line 1: {key} must be ")), "{error}");
     }
 }
 
@@ -263,11 +263,22 @@ fn slips_are_named() {
     assert!(said(line(&["--id", "2"]).or(file())).contains("this node's id, 2"));
     assert!(said(line(&["--heartbeat-interval-ms", "200"]).or(file())).contains("3 times"));
     assert!(said(line(&["--initial-cluster", "1=a"]).or(file())).contains("ID=PEER=URL"));
+}
 
-    let error = parse_file("id = 1\n\ndata-dir = \"x\"\n").expect_err("an unknown key");
-    assert!(error.starts_with("line 3: unknown field `data-dir`"), "{error}");
-    assert!(parse_file("id = 1\nid = 2\n").is_err());
-    assert!(parse_file("id = \"one\"\n").is_err());
-    let error = parse_file("id = 1\nlog_format = \"xml\"\n").expect_err("an unknown format");
-    assert!(error.starts_with("line 2: unknown variant"), "{error}");
+#[test]
+fn an_error_in_the_file_names_the_key_and_what_is_expected() {
+    for (line, expected) in [
+        ("datadir = 'x'", "unknown key `datadir`: did you mean data_dir?"),
+        ("colour = 1", "unknown key `colour`: `quorate serve --help`"),
+        ("id = 2", "duplicate key"),
+        ("file_quota = '1G'", "file_quota must be a whole number"),
+        ("log_format = 'xml'", r#"log_format must be "json" or "text""#),
+        ("tls_optional = 'yes'", "tls_optional must be true or false"),
+        ("cors_origin = 'x'", "cors_origin must be a list"),
+        ("peer_addr = 10.0.0.1:1", "peer_addr must be a quoted string"),
+        (r#"data_dir = "C:\data""#, "missing escaped value"),
+    ] {
+        let error = parse_file(&format!("id = 1\n{line}\n")).expect_err(line);
+        assert!(error.starts_with(&format!("line 2: {expected}")), "{error}");
+    }
 }

@@ -171,7 +171,12 @@ fn peer_files(
 }
 
 fn parse_origin(text: &str) -> Result<String, InvalidConfig> {
-    origin_of(text).map_err(|why| InvalidConfig(format!("cors-origin: {text:?}: {why}")))
+    origin_of(text).map_err(|_| {
+        InvalidConfig(format!(
+            "cors-origin: {text:?} is not an origin: give only http:// or https://, a host and optionally a port, such \
+             as https://app.example.org"
+        ))
+    })
 }
 
 fn parse_audit(path: PathBuf) -> Result<Target, InvalidConfig> {

@@ -19,8 +19,8 @@ pub(crate) struct AccountSettings {
           default_missing_value = "true")]
     pub(crate) insecure_listen: Option<bool>,
     /// File with root's token, which must be the same on all nodes. `--auth on` requires this file, or the token itself
-    /// in `QUORATE_ROOT_TOKEN`. A token has 32 to 1024 visible ASCII characters. The file may hold several tokens, one
-    /// on each line [example: /etc/quorate/root-token]
+    /// in `QUORATE_ROOT_TOKEN`. If both are set, the node uses only the file. A token has 32 to 1024 visible ASCII
+    /// characters. The file may hold several tokens, one on each line [example: /etc/quorate/root-token]
     #[arg(long, env = "QUORATE_ROOT_TOKEN_FILE", value_name = "FILE")]
     pub(crate) root_token_file: Option<PathBuf>,
     /// With `open`, anyone may create an account with a password, without having a token. That requires `--auth on`
