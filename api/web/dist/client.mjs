@@ -897,7 +897,10 @@ var Quorate = class extends Store {
   #timeouts;
   #nodes;
   #transport;
-  /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
+  /**
+   * Where the session is stored. It is not used with `getJwt`, because the app then decides who the user is, and a
+   * stored session may belong to another user.
+   */
   #storage;
   #session;
   /** True from `signOut()` until the next sign-in or `resume()`. */
@@ -1250,18 +1253,27 @@ var Outbox = class {
     void this.send();
     return settled;
   }
-  /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
+  /**
+   * Removes a message from the outbox once it has arrived in the feed or in a page of history. This may happen before
+   * the response to the send request arrives.
+   */
   arrived(message) {
     if (message.client_id !== void 0 && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
       this.#settle(message.client_id, toStored(message, this.#room.me()));
     }
   }
-  /** Drops the sent messages up to this seq, because the feed will not deliver them. */
+  /**
+   * Drops the already stored messages up to sequence number `lastSeq` from the outbox, because the feed will not
+   * deliver them.
+   */
   dropSent(lastSeq) {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
-  /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
+  /**
+   * Closes the outbox and fails its pending messages, so that none is sent under the account of the next user who signs
+   * in.
+   */
   end() {
     this.#isClosed = true;
     const waiting = this.#messages.find((one) => one.state === "pending");
@@ -1299,7 +1311,8 @@ var Outbox = class {
     this.#isSending = false;
   }
   /**
-   * Marks the message as failed. If no node was reachable, all pending messages fail, so that none overtakes this one.
+   * Marks the message as failed. If no node was reachable, all pending messages fail too, so that no later message is
+   * stored before this one.
    */
   #failed(message, error) {
     if (!this.#messages.some((one) => one.client_id === message.client_id)) {
@@ -1382,7 +1395,10 @@ var Receipts = class {
   get all() {
     return this.#all;
   }
-  /** Loads the receipts of the first 500 members. Rooms with more than 100 members send no updates afterwards. */
+  /**
+   * Loads the read receipts of the first 500 members. In rooms with more than 100 members, the feed does not update
+   * them afterwards.
+   */
   async load() {
     const { receipts } = await this.#quorate.get("/v1/rooms/{room}/receipts", {
       path: this.#path,
@@ -1402,7 +1418,10 @@ var Receipts = class {
       this.#changed();
     }
   }
-  /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
+  /**
+   * Records that the sender of a message has read the room up to that message. Nodes send no receipt event in this
+   * case.
+   */
   sent({ sender, seq, thread, kind }) {
     if (this.isLoaded && thread === void 0 && kind !== "system") {
       this.apply({ user: sender, delivered: seq, read: seq });
@@ -1491,7 +1510,10 @@ var Timeline = class {
   #changed;
   #messages = [];
   #loading;
-  /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
+  /**
+   * The events that arrived while a page of messages was loading. They are applied again afterwards, because the page
+   * may have been read before they happened.
+   */
   #buffered = [];
   hasOlder = false;
   hasNewer = false;
@@ -1513,7 +1535,10 @@ var Timeline = class {
     this.isLoaded = this.hasOlder = this.hasNewer = false;
     this.#changed();
   }
-  /** Stops appending new messages until the next page is loaded, because the feed has missed events. */
+  /**
+   * Stops appending new messages until the next page of messages is loaded. Call it when the feed has missed events,
+   * because appending would leave messages missing in between.
+   */
   detach() {
     this.hasNewer = this.isLoaded;
     this.#changed();
@@ -1845,7 +1870,7 @@ var Room = class extends Store {
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
   }
-  /** The room as the overview shows it, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
+  /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
   get summary() {
     return this.#summary;
   }
@@ -1964,9 +1989,11 @@ var Room = class extends Store {
     const path = { room: this.name, seq, key };
     await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
   }
-  async unreact(seq, key) {
+  /** Removes the caller's reaction. Owners and moderators can name another `user`. */
+  async unreact(seq, key, user) {
     const path = { room: this.name, seq, key };
-    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
+    const query = user === void 0 ? {} : { user };
+    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path, query });
   }
   async pin(seq) {
     await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
@@ -1990,6 +2017,7 @@ var Room = class extends Store {
   async mute(muted = true) {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
+  /** Leaves the room. A direct room is only hidden, until its next message. */
   async leave() {
     const path = { room: this.name, user: this.#context.me().user };
     await this.#context.quorate.delete("/v1/rooms/{room}/members/{user}", { path });
@@ -2016,7 +2044,10 @@ var Room = class extends Store {
     void this.#outbox.send();
     void this.#receipts.flush();
   }
-  /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
+  /**
+   * @internal Applies the summary from a reloaded room list and reloads the room's data. Called when the feed has
+   * missed events.
+   */
   async reload(summary) {
     this.#setSummary(summary);
     this.#outbox.dropSent(summary.last_seq);
@@ -2033,7 +2064,10 @@ var Room = class extends Store {
     }
     await Promise.allSettled(reloads);
   }
-  /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
+  /**
+   * @internal Applies a room summary unless it is older than the current one. The summary may already include messages
+   * that the feed has not delivered yet.
+   */
   refresh(summary) {
     if (summary.last_seq >= this.#summary.last_seq) {
       this.#setSummary(summary);
@@ -2179,7 +2213,10 @@ var Rooms = class {
   async find(name) {
     return this.#rooms.get(name) ?? this.#request(name);
   }
-  /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
+  /**
+   * Replaces the rooms with those of a reloaded room list. `summaries` has the most recently active room first.
+   * Existing `Room` objects reload their data.
+   */
   reload(summaries) {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -2348,7 +2385,10 @@ var Chat = class extends Store {
   #rooms;
   #roomsMax;
   #listeners = /* @__PURE__ */ new Map();
-  /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
+  /**
+   * For each room, the sequence number of the last message that was passed to listeners. It is used to filter out
+   * message events that arrive twice.
+   */
   #lastEmittedSeq = /* @__PURE__ */ new Map();
   #me = { user: "", id: -1, role: "user" };
   #invitations = [];
@@ -2471,7 +2511,7 @@ var Chat = class extends Store {
     await this.quorate.post("/v1/rooms", { body: room });
     return this.open(room.room);
   }
-  /** Returns the direct room with this user, and creates it if necessary. */
+  /** Returns the room for direct messages with this user, and creates it if necessary. */
   async direct(user) {
     const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
     return this.open(room);
@@ -2507,8 +2547,8 @@ var Chat = class extends Store {
     };
   }
   /**
-   * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
-   * overview is loaded.
+   * Stops all activity of the previous user, so that no pending request is sent as the next user, and then signs in.
+   * Resolves when the user's list of rooms is loaded.
    */
   async #start(signIn) {
     this.#stop("connecting");
@@ -2557,7 +2597,10 @@ var Chat = class extends Store {
       }
     }
   }
-  /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
+  /**
+   * Loads the user and the overview of their rooms. Returns an event feed that starts at the position at which the
+   * overview was read.
+   */
   async #loadOverview(signal) {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
@@ -2837,7 +2880,10 @@ var Heartbeat = class {
   sendNow() {
     this.#pause.abort();
   }
-  /** Stops, and resolves when no heartbeat is in flight. A heartbeat that arrived after a removal would undo it. */
+  /**
+   * Stops the heartbeats, and resolves when none is in flight. Wait for it before removing what the heartbeats keep
+   * alive, because a heartbeat that arrived after the removal would undo it.
+   */
   stop() {
     this.#stopping.abort();
     this.sendNow();
@@ -3087,7 +3133,10 @@ var Consumer = class {
   #path;
   #handler;
   #options;
-  /** The last queued task of each room. A slow handler may still be running when its room is delivered again. */
+  /**
+   * The last queued task of each room. New deliveries of a room wait for that task, because a slow handler may still be
+   * running when they arrive.
+   */
   #rooms = /* @__PURE__ */ new Map();
   /** The number of deliveries that have been received but not yet acknowledged or given back. */
   #held = 0;
@@ -3232,8 +3281,8 @@ var Group = class {
     this.#path = { group };
   }
   /**
-   * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because it moves the
-   * group.
+   * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because every start would
+   * then reset the whole group to that position in the change feed.
    */
   set(settings = {}, options = {}) {
     return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });

@@ -35,7 +35,7 @@ self.addEventListener("notificationclick", (event) => {
 });
 function show({ room, title = room, seq, thread, sender, text, reason }) {
   const options = {
-    // A message without text has files.
+    // A message without text consists of attached files, so show a paper clip.
     body: text || "📎",
     icon: "icon.svg",
     // With the room as its tag, a notification replaces the previous one from that room.

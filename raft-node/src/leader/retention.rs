@@ -1,11 +1,12 @@
 //! The leader's background deletion. It removes messages that exceed a room's retention, redacts a user's messages
-//! after a bulk request, and removes unreferenced files. Every step is a command, so all nodes do the same and a new
+//! after a bulk request, finishes the deletion of users, and removes unreferenced files. Every step is a command, so all nodes do the same and a new
 //! leader can continue the work.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
+use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
 use quorate_state_machine::chat::files;
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::moderation::bulk_redactions::{RedactionStep, next_task};
@@ -40,7 +41,8 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
         if !core.leads() {
             continue;
         }
-        while core.redact_next().await {}
+        // Take one step of each kind of work in turn, so that neither waits until the other is finished.
+        while core.redact_next().await | core.clean_up_next().await {}
         if trimmed.elapsed() >= TRIM_EVERY {
             core.trim_rooms().await;
             core.sweep_files().await;
@@ -66,6 +68,7 @@ impl<S: StateStore> NodeCore<S> {
             began,
             room_name,
             messages,
+            reactions,
             next,
         } = task;
         let redact = messages.into_iter().map(|seq| {
@@ -76,7 +79,9 @@ impl<S: StateStore> NodeCore<S> {
             .buffer_unordered(REDACTIONS_AT_ONCE)
             .collect()
             .await;
-        if answers.iter().any(Option::is_none) {
+        let remove = reactions.into_iter().map(|command| self.propose_own(command.into()));
+        let removed = futures::stream::iter(remove).buffer_unordered(REDACTIONS_AT_ONCE);
+        if answers.iter().any(Option::is_none) || removed.any(async |answer| answer.is_none()).await {
             return false;
         }
         // Count only successes: the command is refused if the message was redacted in the meantime.
@@ -88,6 +93,20 @@ impl<S: StateStore> NodeCore<S> {
             redacted,
         };
         self.propose_own(Command::AdvanceRedactions(advance)).await.is_some()
+    }
+
+    /// Does the next step for a user who is being deleted or is no longer an admin. Returns whether more work is ready.
+    async fn clean_up_next(&self) -> bool {
+        match self.state.read(|view| cleanup::is_due(view, SpaceId::MAIN)) {
+            Ok(true) => {}
+            Ok(false) => return false,
+            Err(error) => {
+                (self.on_fatal)(error.to_string());
+                return false;
+            }
+        }
+        let answer = self.propose_own(ContinueCleanup::default().into()).await;
+        matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))))
     }
 
     async fn trim_rooms(&self) {

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod bus_commands;
+mod cleanup;
 mod cluster;
 mod disks;
 mod failover;

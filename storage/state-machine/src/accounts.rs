@@ -2,8 +2,12 @@
 //! users.
 
 pub mod blocks;
+pub mod cleanup;
+pub(crate) mod deletion;
+pub mod grants;
 pub mod identities;
 pub mod password_reset;
+pub mod presence;
 pub mod sessions;
 pub mod user_data;
 pub mod users;

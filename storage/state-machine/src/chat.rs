@@ -8,6 +8,7 @@ pub mod direct;
 pub mod directory;
 pub mod edits;
 pub mod files;
+mod hiding;
 pub mod history;
 pub mod invitations;
 pub mod members;

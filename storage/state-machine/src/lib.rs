@@ -52,7 +52,7 @@ pub use chat::members::{ListMembers, MuteRoom, PutMember, RemoveMember};
 pub use chat::mentions::Mentions;
 pub use chat::messages::{NewMessage, SendMessages};
 pub use chat::pins::{ListPins, PinMessage, Pinned};
-pub use chat::reactions::{ListReactions, React, Reaction, Reactor};
+pub use chat::reactions::{ListReactions, React, Reaction, Reactor, RemoveReaction};
 pub use chat::receipts::{GetStatus, GetUnread, ListReceipts, PutReceipts, Receipt, Unread};
 pub use chat::rooms::{CreateRoom, DeleteRoom, GetRoom, ListRooms, UpdateRoom};
 pub use chat::threads::{GetThread, ListThreads, ReadThread, Thread};

@@ -2,5 +2,6 @@
 
 pub mod bans;
 pub mod bulk_redactions;
+pub mod former_accounts;
 pub mod reports;
 pub mod retention;

@@ -169,7 +169,8 @@ async fn reports(client: &Client, output: &Output) -> Result<(), Failure> {
     };
     output.table(&list, &["report", "room", "seq", "by", "reason", "text"], || {
         let rows = list.reports.iter().map(|report| {
-            let text = report.message.as_ref().and_then(|message| message.text.as_deref());
+            let message = report.copy.as_ref().or(report.message.as_ref());
+            let text = message.and_then(|message| message.text.as_deref());
             vec![
                 report.report.to_string(),
                 report.room.clone(),

@@ -1,7 +1,7 @@
 //! `quorate react` and `reactions`.
 
 use quorate_client::Client;
-use quorate_client::wire::ReactionList;
+use quorate_client::wire::{ReactionList, Reactor};
 use serde_json::json;
 
 use crate::pagination;
@@ -11,7 +11,8 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate react lobby 17 👍 --as alice
   quorate react lobby 17 👍 --remove --as alice
-  quorate reactions lobby 17             list each user's reactions
+  quorate react lobby 17 spam --remove --user mallory    remove another user's reaction
+  quorate reactions lobby 17                             list each user's reactions
 
 A reaction is an emoji or a word of at most 64 bytes. A message can have up to 100 different reactions.";
 
@@ -26,6 +27,12 @@ pub struct React {
     /// Remove the reaction instead of adding it
     #[arg(long)]
     remove: bool,
+    /// Remove this user's reaction instead of your own. For owners and moderators
+    #[arg(long, requires = "remove")]
+    user: Option<String>,
+    /// Like `--user`, but with the id that `quorate reactions` shows, which also works for a deleted user
+    #[arg(long, value_name = "ID", requires = "remove", conflicts_with = "user")]
+    user_id: Option<u64>,
 }
 
 impl React {
@@ -35,10 +42,14 @@ impl React {
             seq,
             reaction,
             remove,
+            user,
+            user_id,
         } = self;
-        match remove {
-            true => client.unreact(&room, seq, &reaction).await?,
-            false => client.react(&room, seq, &reaction).await?,
+        match (user, user_id) {
+            (Some(user), _) => client.remove_reaction(&room, seq, &reaction, &user).await?,
+            (None, Some(id)) => client.remove_reaction_by_id(&room, seq, &reaction, id).await?,
+            (None, None) if remove => client.unreact(&room, seq, &reaction).await?,
+            (None, None) => client.react(&room, seq, &reaction).await?,
         }
         let there = !remove;
         output.value(
@@ -73,9 +84,10 @@ impl Reactions {
             next_cursor: None,
             ..first
         };
-        output.table(&list, &["user", "reactions"], || {
+        let id = |reactor: &Reactor| reactor.user_id.map(|id| id.to_string()).unwrap_or_default();
+        output.table(&list, &["user", "reactions", "id"], || {
             let rows = list.users.iter();
-            rows.map(|reactor| vec![reactor.user.clone(), reactor.keys.join(" ")])
+            rows.map(|reactor| vec![reactor.user.clone(), reactor.keys.join(" "), id(reactor)])
                 .collect()
         })
     }

@@ -648,7 +648,7 @@ export interface paths {
         get?: never;
         /**
          * Block a user
-         * @description A blocked user cannot send the caller direct messages, invitations or mentions.
+         * @description A blocked user cannot send the caller direct messages, invitations or mentions. They can change nothing in their direct rooms, and do not see the caller's presence.
          */
         put: operations["block"];
         post?: never;
@@ -798,7 +798,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show the presence of users */
+        /**
+         * Show the presence of users
+         * @description Leaves out unknown users, and users who have blocked the caller.
+         */
         get: operations["getPresence"];
         /**
          * Set the caller's presence
@@ -1116,7 +1119,10 @@ export interface paths {
          */
         put: operations["putMember"];
         post?: never;
-        /** Remove a member, or leave */
+        /**
+         * Remove a member, or leave
+         * @description A member who leaves a direct room only hides it, until its next message.
+         */
         delete: operations["removeMember"];
         options?: never;
         head?: never;
@@ -1244,7 +1250,10 @@ export interface paths {
          */
         put: operations["react"];
         post?: never;
-        /** Remove a reaction */
+        /**
+         * Remove a reaction
+         * @description Removes the caller's reaction. Owners and moderators may name another user, except in a direct room.
+         */
         delete: operations["unreact"];
         options?: never;
         head?: never;
@@ -1355,7 +1364,7 @@ export interface paths {
         put?: never;
         /**
          * Redact all messages of one sender in a room
-         * @description Runs in the background and survives a failover. `listRedactions` shows the progress.
+         * @description Also removes that user's reactions. Runs in the background and survives a failover. `listRedactions` shows the progress.
          */
         post: operations["redactAllOf"];
         delete?: never;
@@ -1734,7 +1743,7 @@ export interface paths {
         post?: never;
         /**
          * Delete a user
-         * @description The user's memberships end, but their messages stay. A room's last owner cannot be deleted.
+         * @description The user's memberships end, but their messages stay. A room that loses its last owner passes to its longest-standing member.
          */
         delete: operations["deleteUser"];
         options?: never;
@@ -1890,7 +1899,7 @@ export interface components {
         /** @description Any JSON. */
         AnyValue: unknown;
         /**
-         * @description The number of failed deliveries after which a change becomes a dead letter.
+         * @description The number of failed deliveries after which a change is moved to the list of dead letters.
          * @default 10
          * @example 10
          */
@@ -2046,8 +2055,8 @@ export interface components {
             changes: components["schemas"]["Change"][];
             cluster_id: string;
             /**
-             * @description The number of further voter failures that the cluster can survive. Only voters that respond and are up to date
-             *     count as working.
+             * @description The number of further voting nodes that may fail without stopping the cluster. Only voters that respond and are
+             *     up to date count as working.
              */
             failures_tolerated: number;
             /** @description The leader's node id. Absent while no leader is known. */
@@ -2275,7 +2284,7 @@ export interface components {
             id: components["schemas"]["FrameId"];
             /** @description The position after which events start. If absent, only new events are sent. */
             position?: components["schemas"]["Position"];
-            /** @description Up to 500 users whose `presence` events to include. */
+            /** @description The users, at most 500, for whom the feed includes `presence` events. */
             presence?: components["schemas"]["Name"][];
             type: components["schemas"]["FollowType"];
         };
@@ -2301,7 +2310,7 @@ export interface components {
         Group: {
             acked: number;
             attempts_max: components["schemas"]["AttemptsMax"];
-            /** @description The number of store revisions after `position`. */
+            /** @description How far the reader is behind: the number of store revisions after `position`. */
             behind: number;
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
@@ -2325,7 +2334,7 @@ export interface components {
             next_cursor?: string;
         };
         /**
-         * @description Milliseconds after which a candidate or an instance is removed, unless the request is repeated.
+         * @description Milliseconds after which an election candidate or a service instance is removed, unless the request is repeated as a heartbeat.
          * @example 10000
          */
         HeartbeatTtl: number;
@@ -2354,14 +2363,17 @@ export interface components {
             /** @description The id of the leader, if this node knows it. */
             leader?: number;
             node: number;
-            /** @description The silence after which the node sends a ping. It closes the socket if the silence lasts for another interval. */
+            /**
+             * @description The time in milliseconds without any frame from the client after which the node sends a ping. The node closes
+             *     the socket if the client stays silent for another such interval.
+             */
             ping_interval_ms: number;
             term: number;
         };
         /** @description The progress of a consumer group or hook. */
         Hook: {
             acked: number;
-            /** @description The number of store revisions after `position`. */
+            /** @description How far the reader is behind: the number of store revisions after `position`. */
             behind: number;
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
@@ -2385,7 +2397,7 @@ export interface components {
         HookDelivery: {
             attempts: number;
             event: string;
-            /** @description The position of the change. */
+            /** @description The delivery's id, which is the position of its change in the change feed. */
             id: components["schemas"]["Position"];
             /** @description The reason for the last failure. */
             reason?: string;
@@ -2409,7 +2421,7 @@ export interface components {
         /** @description A hook and its signing secret, as returned by `PUT`. */
         HookWithSecret: {
             acked: number;
-            /** @description The number of store revisions after `position`. */
+            /** @description How far the reader is behind: the number of store revisions after `position`. */
             behind: number;
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
@@ -2666,8 +2678,8 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
             /**
-             * @description The running total of the room's messages that count towards unread counts, up to and including this one. Absent
-             *     if 0.
+             * @description A running total: how many of the room's messages, up to and including this one, are of the kind that can count
+             *     as unread. Absent if 0.
              */
             count?: number;
             edited_at?: components["schemas"]["Time"];
@@ -2727,15 +2739,18 @@ export interface components {
             /** @description `read` or `delivered` once that is true for all other members, and otherwise `committed`. */
             status: string;
         };
-        /** @description Rejects deliveries so that they are delivered again, together with the later deliveries from the same rooms. */
+        /**
+         * @description A request that rejects deliveries, so that they are delivered again together with the later deliveries from the same
+         *     rooms.
+         */
         Nack: {
             delay_ms?: components["schemas"]["NackDelay"];
             ids: components["schemas"]["DeliveryId"][];
-            /** @description The reason for the failure, shown if the change becomes a dead letter. */
+            /** @description The reason for the failure. It is shown if the change fails too often and becomes a dead letter. */
             reason?: components["schemas"]["BusReason"];
         };
         /**
-         * @description Milliseconds before the room's changes are delivered again.
+         * @description Milliseconds to wait after a `nack` (negative acknowledgement) before the changes of the same room are delivered again.
          * @default 0
          * @example 1000
          */
@@ -2925,7 +2940,7 @@ export interface components {
          */
         PollWait: number;
         /**
-         * @description An opaque marker for a point in the store's history, from which a reader can resume.
+         * @description An opaque marker for a point in the store's history of changes. A client passes it back to resume a stream or feed from that point.
          * @example 1.1.907
          */
         Position: string;
@@ -2989,8 +3004,8 @@ export interface components {
             /** @description If set, only these events are delivered. */
             events?: components["schemas"]["ChangeEvents"];
             /**
-             * @description The position to move the group to, which discards its pending changes. If absent, a new group starts now and an
-             *     existing group keeps its position.
+             * @description The position in the change feed to move the group to, which discards the group's pending changes. If absent, a
+             *     new group starts at the current position and an existing group keeps its position.
              */
             position?: components["schemas"]["StartPosition"];
             /** @description If set, only changes in this room are delivered. */
@@ -3067,6 +3082,8 @@ export interface components {
         Reactor: {
             keys: string[];
             user: components["schemas"]["Name"];
+            /** @description The user's id. Absent in the responses of older nodes. */
+            user_id?: number;
         };
         /** @description The caller's unread counts have changed, for example after reading on another device. */
         ReadEvent: {
@@ -3155,6 +3172,8 @@ export interface components {
         Report: {
             at: components["schemas"]["Time"];
             by: string;
+            /** @description The message as it was when it was reported. Absent for reports from before cluster version 5. */
+            copy?: components["schemas"]["Message"];
             /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
             reason: string;
@@ -3390,7 +3409,10 @@ export interface components {
             type: "pong";
         } | {
             id?: string;
-            /** @description The position of the state against which the request was refused, if the state was consulted. */
+            /**
+             * @description The position in the store's history at which the request was refused. It is absent if the request was
+             *     refused without consulting the stored state.
+             */
             position?: string;
             problem: components["schemas"]["SocketProblem"];
             replayed?: boolean;
@@ -3489,7 +3511,7 @@ export interface components {
             id: number;
             /** @description The rule for joining the room. If absent, anyone may join a public room. */
             join?: components["schemas"]["Join"];
-            /** @description The room's last seq when the caller joined. */
+            /** @description The seq of the room's newest message at the time when the caller joined. */
             joined_seq: components["schemas"]["Seq"];
             kind: components["schemas"]["RoomKind"];
             last_message?: components["schemas"]["Message"];
@@ -3617,7 +3639,7 @@ export interface components {
             succeeded: boolean;
         };
         /**
-         * @description A path of this API, percent-encoded as in a separate request.
+         * @description The path of one operation in a transaction. It is percent-encoded as if the operation were sent as a separate request.
          * @example /v1/records/stock/longjing
          */
         TxnPath: string;
@@ -3853,6 +3875,10 @@ export interface components {
         "query-token": number;
         /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
         "query-user": string;
+        /** @description The user whose reaction is removed, instead of the caller's. */
+        "query-user-of-unreact": string;
+        /** @description Like `user`, but by id, which also works for a deleted user. */
+        "query-user_id": number;
         /** @description Also show the node's id, its Raft state, the leader and the term. */
         "query-verbose": "" | "true" | "false";
         /** @description How many milliseconds to wait if there is nothing to return yet. */
@@ -6345,6 +6371,10 @@ export interface operations {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
+                /** @description The user whose reaction is removed, instead of the caller's. */
+                user?: components["parameters"]["query-user-of-unreact"];
+                /** @description Like `user`, but by id, which also works for a deleted user. */
+                user_id?: components["parameters"]["query-user_id"];
             };
             header?: never;
             path: {

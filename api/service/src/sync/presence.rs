@@ -3,13 +3,15 @@
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use quorate_client::wire::PresenceState;
+use quorate_state_machine::accounts::presence::{CheckWatchers, FindWatchable};
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
-use quorate_state_machine::{Caller, FindUsers, Recipients, RoomId, UserId};
+use quorate_state_machine::{Caller, Recipients, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
@@ -96,8 +98,16 @@ struct UserPresence {
 
 struct Watcher {
     watch: u64,
+    watched: Arc<Watched>,
+}
+
+/// One user whose presence a listener watches.
+struct Watched {
     listener: UserId,
-    name: Arc<str>,
+    user: UserId,
+    name: String,
+    /// Set once the user has blocked the listener, to whom the user then appears offline.
+    is_hidden: AtomicBool,
 }
 
 pub type PresenceView = (PresenceState, Option<String>);
@@ -118,8 +128,7 @@ impl UserPresence {
 pub struct Watch {
     presence: Weak<Presence>,
     watch: u64,
-    listener: UserId,
-    people: Vec<(UserId, Arc<str>)>,
+    people: Vec<Arc<Watched>>,
 }
 
 impl Watch {
@@ -129,10 +138,13 @@ impl Watch {
             return Vec::new();
         };
         let (known, now) = (presence.lock(), Instant::now());
-        let change = |(user, name): &(UserId, Arc<str>)| PresenceChange {
-            listener: self.listener,
-            name: Arc::clone(name),
-            view: known.users.get(user).map_or(OFFLINE, |person| person.view(now)),
+        let change = |watched: &Arc<Watched>| {
+            let person = known.users.get(&watched.user);
+            let person = person.filter(|_| !watched.is_hidden.load(Ordering::Relaxed));
+            PresenceChange {
+                watched: Arc::clone(watched),
+                view: person.map_or(OFFLINE, |person| person.view(now)),
+            }
         };
         self.people.iter().map(change).collect()
     }
@@ -142,8 +154,8 @@ impl Drop for Watch {
     fn drop(&mut self) {
         if let Some(presence) = self.presence.upgrade() {
             let mut known = presence.lock();
-            for (user, _) in &self.people {
-                if let Entry::Occupied(mut watchers) = known.watched.entry(*user) {
+            for watched in &self.people {
+                if let Entry::Occupied(mut watchers) = known.watched.entry(watched.user) {
                     watchers.get_mut().retain(|watcher| watcher.watch != self.watch);
                     if watchers.get().is_empty() {
                         watchers.remove();
@@ -194,16 +206,24 @@ impl Presence {
         let mut known = self.lock();
         let watch = known.next_watch;
         known.next_watch += 1;
-        let people: Vec<(UserId, Arc<str>)> = people.into_iter().map(|(user, name)| (user, name.into())).collect();
-        for (user, name) in &people {
-            let name = Arc::clone(name);
-            let watcher = Watcher { watch, listener, name };
-            known.watched.entry(*user).or_default().push(watcher);
-        }
+        let start_watching = |(user, name)| {
+            let watched = Arc::new(Watched {
+                listener,
+                user,
+                name,
+                is_hidden: AtomicBool::new(false),
+            });
+            let watcher = Watcher {
+                watch,
+                watched: Arc::clone(&watched),
+            };
+            known.watched.entry(user).or_default().push(watcher);
+            watched
+        };
+        let people = people.into_iter().map(start_watching).collect();
         Watch {
             presence: Arc::downgrade(self),
             watch,
-            listener,
             people,
         }
     }
@@ -211,9 +231,15 @@ impl Presence {
 
 /// A change in a user's presence, addressed to one listener.
 pub struct PresenceChange {
-    listener: UserId,
-    pub name: Arc<str>,
+    watched: Arc<Watched>,
     pub view: PresenceView,
+}
+
+impl PresenceChange {
+    /// Returns the name of the user whose presence has changed.
+    pub fn name(&self) -> &str {
+        &self.watched.name
+    }
 }
 
 impl PresenceTable {
@@ -247,8 +273,7 @@ impl PresenceTable {
         person.reported = shown.clone();
         let watchers = self.watched.get(&user).into_iter().flatten();
         let change = |watcher: &Watcher| PresenceChange {
-            listener: watcher.listener,
-            name: Arc::clone(&watcher.name),
+            watched: Arc::clone(&watcher.watched),
             view: shown.clone(),
         };
         watchers.map(change).collect()
@@ -315,12 +340,42 @@ impl Service {
         }
     }
 
+    /// Drops the changes that their listeners may no longer see. The first one of a user becomes "offline" instead.
+    async fn withhold_from_blocked(&self, changes: Vec<PresenceChange>) -> Vec<PresenceChange> {
+        let pair = |change: &PresenceChange| (change.watched.listener, change.watched.user);
+        let query = CheckWatchers::new(changes.iter().map(pair).collect());
+        let options = ReadOptions {
+            deadline: Instant::now() + self.limits.request_timeout,
+            level: Level::Local,
+            min_position: None,
+        };
+        let answered = self.replica.ask(Caller::Root, query, options).await;
+        // Without an answer, the result of the previous check holds.
+        let mut allowed = answered.into_iter().flat_map(|answered| answered.answer).flatten();
+        let filter = |mut change: PresenceChange| {
+            let was_hidden = change.watched.is_hidden.load(Ordering::Relaxed);
+            let is_hidden = allowed.next().map_or(was_hidden, |allowed| !allowed);
+            change.watched.is_hidden.store(is_hidden, Ordering::Relaxed);
+            if is_hidden {
+                change.view = OFFLINE;
+            }
+            (!(is_hidden && was_hidden)).then_some(change)
+        };
+        changes.into_iter().filter_map(filter).collect()
+    }
+
     async fn emit_presence_changes(&self, changes: Vec<PresenceChange>) {
         if changes.is_empty() {
             return;
         }
+        let changes = self.withhold_from_blocked(changes).await;
         for hub in self.hubs() {
-            let encode = |change: &PresenceChange| (Recipients::User(change.listener), (hub.encoding.presence)(change));
+            let encode = |change: &PresenceChange| {
+                (
+                    Recipients::User(change.watched.listener),
+                    (hub.encoding.presence)(change),
+                )
+            };
             let events = changes.iter().map(encode).collect();
             hub.emit_ephemeral("presence", events).await;
         }
@@ -364,7 +419,8 @@ impl Service {
     }
 }
 
-/// Looks up the users whose presence a feed will report. Unknown names are skipped.
+/// Looks up the users whose presence a feed will report. Unknown names are skipped, and so are users who have
+/// blocked the caller.
 pub async fn find(
     service: &Service,
     caller: &Caller,
@@ -382,10 +438,7 @@ pub async fn find(
         .map_err(Error::refused)?;
     let mut found = Vec::with_capacity(names.len());
     for part in names.chunks(USER_LOOKUP_MAX) {
-        let users = FindUsers {
-            names: part.to_vec(),
-            ids: Vec::new(),
-        };
+        let users = FindWatchable::new(part.to_vec());
         let options = ReadOptions {
             deadline,
             level: Level::Local,
@@ -452,7 +505,7 @@ mod tests {
     fn states(changes: Vec<PresenceChange>) -> Vec<(UserId, PresenceState)> {
         changes
             .into_iter()
-            .map(|change| (change.listener, change.view.0))
+            .map(|change| (change.watched.listener, change.view.0))
             .collect()
     }
 

@@ -83,7 +83,8 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         .add(
             Operation::delete(one, "deleteUser", "Delete a user")
                 .description(
-                    "The user's memberships end, but their messages stay. A room's last owner cannot be deleted.",
+                    "The user's memberships end, but their messages stay. A room that loses its last owner passes to its \
+                     longest-standing member.",
                 )
                 .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),

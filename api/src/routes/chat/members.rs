@@ -40,6 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::delete(ONE, "removeMember", "Remove a member, or leave")
+                .description("A member who leaves a direct room only hides it, until its next message.")
                 .no_content()
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

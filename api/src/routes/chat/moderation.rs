@@ -89,7 +89,8 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::post(REDACTIONS, "redactAllOf", "Redact all messages of one sender in a room")
-                .description("Runs in the background and survives a failover. `listRedactions` shows the progress.")
+                .description("Also removes that user's reactions. Runs in the background and survives a failover. `listRedactions` \
+                     shows the progress.")
                 .json::<wire::NewRedactions>()
                 .accepted()
                 .errors(&[Code::Conflict, Code::Invalid])
@@ -297,6 +298,7 @@ pub(super) async fn reports(call: Call) -> Result<Response, Problem> {
             .field("reason", &report.reason)
             .field("at", &format_ms(report.at_ms))
             .object("message", report.message.map(message::message))
+            .object("copy", report.copy.map(message::message))
     };
     let next_cursor = next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string()));
     let list = Object::default()

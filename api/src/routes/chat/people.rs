@@ -29,7 +29,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(BLOCKED, "block", "Block a user")
-                .description("A blocked user cannot send the caller direct messages, invitations or mentions.")
+                .description(
+                    "A blocked user cannot send the caller direct messages, invitations or mentions. They can change \
+                     nothing in their direct rooms, and do not see the caller's presence.",
+                )
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),

@@ -4,8 +4,9 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::sync::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
+use quorate_state_machine::accounts::presence::FindWatchable;
 use quorate_state_machine::chat::members::{CheckTyping, Typist};
-use quorate_state_machine::{Code, FindUsers, User, UserId, WhoAmI, fields};
+use quorate_state_machine::{Code, User, UserId, WhoAmI, fields};
 use serde_json::json;
 
 use crate::http::checks;
@@ -52,6 +53,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read("/v1/presence", "getPresence", "Show the presence of users")
+                .description("Leaves out unknown users, and users who have blocked the caller.")
                 .query(&[NAME])
                 .responds::<wire::PresenceList>(200),
             get,
@@ -92,8 +94,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let names: Vec<String> = params.all(NAME.name).map(str::to_owned).collect();
     let intent = call.read_intent(&params)?;
-    let (ids, names) = (Vec::new(), names);
-    let read = call.read(intent, FindUsers { names, ids }).await?;
+    let read = call.read(intent, FindWatchable::new(names)).await?;
     let shown = |user: User| {
         let (state, status) = call.app.presence.get(user.id);
         wire::Presence {

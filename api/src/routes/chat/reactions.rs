@@ -4,16 +4,33 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::chat::reactions::{check_key, on_page};
-use quorate_state_machine::{Code, Fatal, ListReactions, React, Reaction, Reactor, Seq, StoredPage, UserId};
+use quorate_state_machine::moderation::bulk_redactions::Sender;
+use quorate_state_machine::{
+    Code, Fatal, ListReactions, React, Reaction, Reactor, RemoveReaction, Seq, StoredPage, UserId,
+};
+use serde_json::json;
 
+use crate::http::checks;
 use crate::http::cursor::{self, List};
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, Parameter};
+use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::{Table, page_params, with_next_link};
 
 const LIST: List = List('a');
+
+const USER: Parameter = Parameter::optional(
+    "user",
+    || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
+    "The user whose reaction is removed, instead of the caller's.",
+);
+const USER_ID: Parameter = Parameter::optional(
+    "user_id",
+    || json!({"type": "integer", "minimum": 0}),
+    "Like `user`, but by id, which also works for a deleted user.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     const ALL: &str = "/v1/rooms/{room}/messages/{seq}/reactions";
@@ -39,6 +56,8 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::delete(ONE, "unreact", "Remove a reaction")
+                .description("Removes the caller's reaction. Owners and moderators may name another user, except in a direct room.")
+                .query(&[USER, USER_ID])
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
                 .no_content()
@@ -56,12 +75,31 @@ pub(super) async fn unreact(call: Call) -> Result<Response, Problem> {
 }
 
 async fn set(call: Call, there: bool) -> Result<Response, Problem> {
-    let intent = call.write_intent()?;
+    let params = call.params()?;
+    let intent = call.write_intent_of(&params)?;
     let (room, seq, key) = (call.name("room")?, call.seq("seq")?, call.text("key")?);
     check_key(&key).map_err(Problem::refused)?;
-    let react = React { room, seq, key, there };
-    let committed = call.write(intent, react).await?;
+    let committed = match other_user(&params)? {
+        Some(user) => call.write(intent, RemoveReaction::new(room, seq, key, user)).await?,
+        None => call.write(intent, React { room, seq, key, there }).await?,
+    };
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Returns the user that `user` or `user_id` names. Only `unreact` has these parameters.
+fn other_user(params: &Params) -> Result<Option<Sender>, Problem> {
+    let parse_id = |text| number(text).ok_or_else(|| Problem::bad_request("`user_id` must be a user's id"));
+    match (
+        params.get(USER.name),
+        params.get(USER_ID.name).map(parse_id).transpose()?,
+    ) {
+        (None, id) => Ok(id.map(|id| Sender::Id(UserId(id)))),
+        (Some(name), None) => {
+            checks::name(USER.name, name)?;
+            Ok(Some(Sender::Name(name.to_owned())))
+        }
+        (Some(_), Some(_)) => Err(Problem::bad_request("give only one of `user` and `user_id`")),
+    }
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {
@@ -78,7 +116,11 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     };
     let read = call.read(intent, asked).await?;
     let users = read.answer.users;
-    let reactor = |Reactor { user, keys }| wire::Reactor { user, keys };
+    let reactor = |Reactor { id, user, keys }| wire::Reactor {
+        user,
+        user_id: Some(id.0),
+        keys,
+    };
     let list = wire::ReactionList {
         reactions: read.answer.reactions.into_iter().map(render).collect(),
         users: users.items.into_iter().map(reactor).collect(),

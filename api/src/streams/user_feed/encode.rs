@@ -46,7 +46,7 @@ fn typing(room: &str, user: &str, typing: bool) -> Bytes {
 
 pub(super) fn presence(change: &PresenceChange) -> Bytes {
     let (state, status) = change.view.clone();
-    let user = change.name.as_ref().to_owned();
+    let user = change.name().to_owned();
     sse::json(&wire::Presence { user, state, status }).into()
 }
 

@@ -60,3 +60,63 @@ async fn a_feed_reports_typing_and_presence() {
     let stored = node.replica.state().iter().count() - state.iter().count();
     assert_eq!(stored, 3, "a message, its journal row, and the index by kind");
 }
+
+#[tokio::test]
+async fn a_blocked_user_sees_no_presence() {
+    let node = node().await;
+    node.post("/v1/users", json!({"user": "cyd"})).await.expect(201);
+    let status = |text: &str| json!({"state": "away", "status": text});
+    let mut stream = Stream::open(&node, "/v1/stream?presence=bob&presence=cyd", &[ANN]).await;
+    with_timeout(async {
+        stream.take(2).await;
+        put(&node, BOB, "/v1/presence", status("at lunch")).await;
+        assert_eq!(stream.take(1).await[0].data["status"], "at lunch");
+        node.send_empty("PUT", "/v1/me/blocked/ann", &[BOB]).await.expect(204);
+        put(&node, BOB, "/v1/presence", status("at the dentist")).await;
+        put(&node, BOB, "/v1/presence", status("at home")).await;
+        put(&node, ("x-quorate-user", "cyd"), "/v1/presence", status("last")).await;
+        // The feed that was open before the block reports bob as offline, once.
+        let mut of_bob = Vec::new();
+        loop {
+            let event = stream.take(1).await.remove(0);
+            let presence = if event.event == "presence" {
+                event.data
+            } else {
+                continue;
+            };
+            match presence["user"] == "bob" {
+                true => of_bob.push(presence),
+                false if presence["status"] == "last" => break,
+                false => {}
+            }
+        }
+        assert_eq!(of_bob, [json!({"user": "bob", "state": "offline"})]);
+        let mut late = Stream::open(&node, "/v1/stream?presence=bob&presence=cyd", &[ANN]).await;
+        late.expect("bookmark").await;
+        assert_eq!(late.expect("presence").await.data["user"], "cyd");
+    })
+    .await;
+    let asked = node.send_empty("GET", "/v1/presence?name=bob", &[ANN]).await;
+    assert_eq!(asked.expect(200).json()["presence"], json!([]));
+}
+
+#[tokio::test]
+async fn a_hidden_direct_room_returns_to_the_feed_with_its_next_message() {
+    let node = node().await;
+    node.send_empty("PUT", "/v1/direct/bob", &[ANN]).await.expect(201);
+    let mut stream = Stream::open(&node, "/v1/stream", &[ANN]).await;
+    let room = "/v1/rooms/direct:1:2";
+    node.send_empty("DELETE", &format!("{room}/members/ann"), &[ANN])
+        .await
+        .expect(204);
+    assert_eq!(with_timeout(stream.take(1)).await[0].event, "left");
+    node.send("PATCH", room, &[BOB], r#"{"title":"unseen"}"#)
+        .await
+        .expect(200);
+    let path = format!("{room}/messages");
+    node.send("POST", &path, &[BOB], r#"{"text":"hello"}"#)
+        .await
+        .expect(201);
+    let events = with_timeout(stream.take(2)).await;
+    assert_eq!((&*events[0].event, &*events[1].event), ("member", "message"));
+}

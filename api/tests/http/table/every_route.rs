@@ -86,6 +86,7 @@ fn query(route: &Route) -> Vec<Case> {
             "issuer" | "subject" | "reason" => &[""],
             "prefix" => &["%ff"],
             "wait_ms" => &["x", "-1", "60001", ""],
+            "user_id" => &["x", "-1", ""],
             // `presence`, `name` and `id` may be repeated.
             "presence" => {
                 cases.push(bad(sound.clone().query("presence=ann&presence=a%20b")));

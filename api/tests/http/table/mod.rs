@@ -14,6 +14,7 @@ mod every_route;
 mod fixture;
 mod idempotency;
 mod order;
+mod outsiders;
 mod route;
 mod runner;
 
@@ -121,7 +122,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             "/v1/direct/{user}" | "/v1/rooms/{room}/messages/{seq}/reports" | "/v1/rooms/{room}/settings",
             "conflict",
         ) => Some("only below cluster version 4"),
-        (_, pattern, "forbidden") if pattern.ends_with("/reactions/{key}") => Some("non-members get not_a_member"),
+        ("PUT", pattern, "forbidden") if pattern.ends_with("/reactions/{key}") => Some("non-members get not_a_member"),
         ("PUT", "/v1/rooms/{room}/members/{user}", "invalid") => Some("an unknown user in the path is a 404"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),

@@ -70,11 +70,9 @@ export function MembersPanel({ room, members }: { room: Room; members: readonly 
         <button type="button" onClick={() => void runAction(() => room.mute(!muted))}>
           {muted ? t.unmute : t.mute}
         </button>
-        {kind !== "direct" && (
-          <button type="button" onClick={leave}>
-            {t.leave}
-          </button>
-        )}
+        <button type="button" onClick={leave}>
+          {t.leave}
+        </button>
       </div>
     </SidePanel>
   );

@@ -1,4 +1,5 @@
 //! Blocking. A blocked user cannot send direct messages to the user who blocked them, nor invite or mention that user.
+//! They can change nothing in their direct rooms, and do not see that user's presence.
 
 use bincode::{Decode, Encode};
 
@@ -15,6 +16,7 @@ use crate::entity::RoomKind;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, UserId};
+use crate::moderation::former_accounts;
 use crate::names;
 
 pub const BLOCKED_MAX: usize = 1000;
@@ -50,13 +52,12 @@ impl Rules for BlockUser {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, user) = (context.read(), context.caller.id);
         let ResolvedUser { id: other, name, .. } = read.require_user(&self.user)?;
-        let key = at::Blocked { user, other };
-        let now = read.row(key)?;
-        context.check_conditions(now.map(|block| block.rev))?;
+        let now = blocks_of(&read, other, user)?;
+        context.check_conditions(now.first().map(|(_, block)| block.rev))?;
         if user == UserId::ROOT || user == other {
             return Err(Refusal::CannotBlock { user: name }.into());
         }
-        if now.is_some() == self.blocked {
+        if now.is_empty() != self.blocked {
             return Ok(Applied::new(Changed));
         }
         if self.blocked {
@@ -65,9 +66,10 @@ impl Rules for BlockUser {
                 return Err(Refusal::TooManyBlocked { users_max }.into());
             }
             let (at_ms, rev) = (context.wall_ms, context.rev);
-            context.put(key, &BlockedRow { at_ms, rev });
+            context.put(at::Blocked { user, other }, &BlockedRow { at_ms, rev });
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
-        } else {
+        }
+        for (key, _) in now {
             context.delete(key);
         }
         let blocked = self.blocked;
@@ -85,7 +87,7 @@ fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, F
     if count == BLOCKED_MAX {
         for (key, _) in rows {
             let blocked = at::Blocked::decode(&key)?;
-            if context.read().row(at::User { user: blocked.other })?.is_none() {
+            if former_accounts::listed_name(&context.read(), blocked.other)?.is_none() {
                 context.delete(blocked);
                 count -= 1;
             }
@@ -100,7 +102,7 @@ pub(crate) fn check_all<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     names: &[String],
 ) -> Result<(), Stop> {
-    if names.is_empty() || read.row(at::Shunned { user: who.id })?.is_none() {
+    if names.is_empty() || ever_blocked_ids(read, who.id)?.is_empty() {
         return Ok(());
     }
     for name in names {
@@ -113,13 +115,28 @@ pub(crate) fn check_all<V: View + ?Sized>(
 
 /// Returns whether the user `by` has blocked `sender`.
 pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId, by: UserId) -> Result<bool, Fatal> {
-    Ok(read.row(at::Shunned { user: sender })?.is_some()
-        && read
-            .row(at::Blocked {
-                user: by,
-                other: sender,
-            })?
-            .is_some())
+    Ok(!blocks_of(read, sender, by)?.is_empty())
+}
+
+/// Returns the ids under which a block of the user may be stored. For most users there is none.
+fn ever_blocked_ids<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<UserId>, Fatal> {
+    let mut ids = former_accounts::predecessors(read, user)?;
+    ids.extend(read.row(at::Shunned { user })?.map(|_| user));
+    Ok(ids)
+}
+
+/// Returns the blocks that `by` has set for `sender` and for the sender's earlier accounts.
+fn blocks_of<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    sender: UserId,
+    by: UserId,
+) -> Result<Vec<(at::Blocked, BlockedRow)>, Fatal> {
+    let mut blocks = Vec::new();
+    for other in ever_blocked_ids(read, sender)? {
+        let key = at::Blocked { user: by, other };
+        blocks.extend(read.row(key)?.map(|row| (key, row)));
+    }
+    Ok(blocks)
 }
 
 /// Refuses the caller if the user `by` has blocked them. Admins are exempt.
@@ -140,23 +157,28 @@ pub(crate) fn check_direct<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
-    if room.kind != RoomKind::Direct || read.row(at::Shunned { user: who.id })?.is_none() {
-        return Ok(());
+    match blocker_in(read, who, room)? {
+        Some(user) => Err(Refusal::Blocked { user }.into()),
+        None => Ok(()),
+    }
+}
+
+/// Returns the name of the member of a direct room who has blocked the caller. Admins are exempt.
+pub(crate) fn blocker_in<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<Option<String>, Fatal> {
+    if room.kind != RoomKind::Direct || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
+        return Ok(None);
     }
     let range = KeyGroup::of::<at::Member>(room.room).range(read.space);
     for (key, value) in read.view.scan(&range.start, &range.end, false, 2)? {
-        let (at::Member { user, .. }, row) = (
-            RowKey::decode(&key)?,
-            MemberRow::from_bytes(&value).map_err(Fatal::from)?,
-        );
-        let named = ResolvedUser {
-            id: row.user,
-            name: user.to_owned(),
-            role: crate::entity::UserRole::User,
-        };
-        check(read, who, &named)?;
+        if is_blocked(read, who.id, MemberRow::from_bytes(&value)?.user)? {
+            return Ok(Some(at::Member::decode(&key)?.user.to_owned()));
+        }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// Lists the users that the caller has blocked.
@@ -178,11 +200,9 @@ impl TypedQuery for ListBlocked {
         let range = KeyGroup::of::<at::Blocked>(who.id).range(read.space);
         let rows = read.view.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
         let blocked = rows.iter().map(|(key, value)| {
-            let user = read.row(at::User {
-                user: at::Blocked::decode(key)?.other,
-            })?;
+            let name = former_accounts::listed_name(read, at::Blocked::decode(key)?.other)?;
             let BlockedRow { at_ms, .. } = BlockedRow::from_bytes(value)?;
-            Ok(user.map(|row| (row.name, at_ms)))
+            Ok(name.map(|name| (name, at_ms)))
         });
         Ok(blocked.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
     }

@@ -20,6 +20,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
+use crate::moderation::former_accounts;
 use crate::{fields, names};
 
 /// The user who has an identity.
@@ -100,6 +101,7 @@ impl Rules for SignInAs {
                 let name = free_name(context, &new.user)?;
                 let user = users::create_external(context, NewUser { user: name, ..new });
                 link(context, user.id, &self.identity)?;
+                former_accounts::inherit(context, user.id, &self.identity.name())?;
                 user
             }
         };
@@ -222,6 +224,7 @@ impl Rules for UnlinkIdentity {
         }
         context.check_conditions(Some(row.rev))?;
         let name = &self.identity.name();
+        former_accounts::remember(context, user, name)?;
         context.delete(at::Identity { name });
         context.delete(at::UserIdentity { user, name });
         context.touch(Touched::User { user });
@@ -258,7 +261,9 @@ impl TypedQuery for ListIdentities {
 /// Releases the identities of a user who is being deleted.
 pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     for identity in identities_of(context.state, context.space, user)? {
-        context.delete(at::Identity { name: &identity.name() });
+        let name = &identity.name();
+        former_accounts::remember(context, user, name)?;
+        context.delete(at::Identity { name });
     }
     Ok(())
 }
@@ -299,7 +304,8 @@ fn link<V: View>(context: &mut Context<'_, V>, user: UserId, identity: &Identity
 /// The maximum number of names to try for a new user.
 const NAMES_TRIED_MAX: u64 = 100;
 
-/// Returns `wanted` if that name is free. Otherwise appends a number, counting up from the new user's id.
+/// Returns `wanted` if that name is free. Otherwise appends a number, counting up from the new user's id. The name of
+/// a deleted user who was banned or blocked is not free, because the new user may be somebody else.
 fn free_name<V: View>(context: &Context<'_, V>, wanted: &str) -> Result<String, Stop> {
     let next = context.system.next_user.0;
     for tried in 0..NAMES_TRIED_MAX {
@@ -309,7 +315,9 @@ fn free_name<V: View>(context: &Context<'_, V>, wanted: &str) -> Result<String, 
         };
         let kept = wanted.floor_char_boundary(NAME_BYTES_MAX - end.len());
         let name = format!("{}{end}", &wanted[..kept]);
-        if name != names::ROOT && context.read().row(at::UserName { name: &name })?.is_none() {
+        let read = context.read();
+        let is_taken = name == names::ROOT || read.row(at::UserName { name: &name })?.is_some();
+        if !is_taken && former_accounts::find(&read, &name)?.is_empty() {
             return Ok(name);
         }
     }

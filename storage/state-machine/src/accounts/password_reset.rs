@@ -3,6 +3,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::grants::{self, Grantor};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated};
 use crate::engine::keys::at;
@@ -22,6 +23,7 @@ pub struct PasswordTokenRow {
     token: TokenHash,
     /// The expiry time, on the replicated clock.
     expires_ms: u64,
+    grantor: Grantor,
 }
 
 /// Stores a password reset token for the user. Admins only.
@@ -54,6 +56,7 @@ impl Rules for AllowPassword {
         let row = PasswordTokenRow {
             token: self.token,
             expires_ms: context.now_ms().saturating_add(self.ttl_ms),
+            grantor: grants::grantor(context, user),
         };
         context.put(at::PasswordToken { user }, &row);
         context.touch(Touched::User { user });
@@ -151,8 +154,10 @@ fn token_owner<V: View + ?Sized>(
     let Some(ResolvedUser { id: user, .. }) = read.user_named(name)? else {
         return Ok(None);
     };
-    let row = read.row(at::PasswordToken { user })?;
-    Ok(row
-        .filter(|row| row.token == token && row.expires_ms > now_ms)
-        .map(|_| user))
+    Ok(match read.row(at::PasswordToken { user })? {
+        Some(row) if row.token == token && row.expires_ms > now_ms && grants::is_valid(read, row.grantor)? => {
+            Some(user)
+        }
+        _ => None,
+    })
 }

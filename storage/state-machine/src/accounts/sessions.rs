@@ -10,6 +10,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::grants::{self, GrantedSessionRow};
 use crate::chat::push;
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated, timers};
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
@@ -250,6 +251,9 @@ pub(crate) fn begin<V: View>(
     new: NewSession,
 ) -> Result<Applied<SessionCreated>, Stop> {
     let NewSession { token, device, ttl_ms } = new;
+    if context.read().user(user)?.is_deleting.0 {
+        return Err(Refusal::UnknownCaller { user: name }.into());
+    }
     context.check_conditions(None)?;
     if context.read().row(at::Session { token })?.is_some() {
         return Err(Refusal::TokenUsed.into());
@@ -268,7 +272,11 @@ pub(crate) fn begin<V: View>(
         device,
         created_at_ms: context.wall_ms,
         expires_ms: context.now_ms().saturating_add(ttl_ms),
+        grantor: grants::grantor(context, user),
     };
+    if let Some(admin) = session.grantor.0 {
+        context.put(at::GrantedSession { admin, began }, &GrantedSessionRow { user });
+    }
     context.put(at::Session { token }, &session);
     context.put(at::UserSession { user, began }, &UserSessionRow { token });
     context.touch(Touched::Session { user });
@@ -302,7 +310,7 @@ pub(crate) enum KeepSession {
     None,
 }
 
-/// Ends a session that has expired.
+/// Ends a session that has expired, or whose grantor is no longer an admin.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision) -> Result<(), Stop> {
     let UserSessionRow { token } = context.read().require(at::UserSession { user, began })?;
     end(context, user, began, token)
@@ -341,6 +349,9 @@ fn end<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision, tok
     timers::unset(context, session.expires_ms, Expiring::Session(user, began));
     context.delete(at::UserSession { user, began });
     context.delete(at::Session { token });
+    if let Some(admin) = session.grantor.0 {
+        context.delete(at::GrantedSession { admin, began });
+    }
     push::remove_of_session(context, user, began)?;
     private_events::record(context, user, PrivateEvent::SessionEnded { session: began })?;
     context.touch(Touched::Session { user });

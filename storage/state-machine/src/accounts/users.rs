@@ -1,41 +1,38 @@
 //! User accounts. Admins and root create them, and users may change or delete their own.
 //!
 //! The name `root` counts as taken. A deleted user's name can be reused by a new user, who gets a new id and inherits
-//! nothing: memberships are deleted with the old user, and client ids and idempotency keys are looked up by id. A
-//! deleted user's messages keep the sender's name. Sessions end when their user is deleted or the password changes.
+//! only bans and blocks: memberships are deleted with the old user, and client ids and idempotency keys are looked up by
+//! id. A deleted user's messages keep the sender's name.
+//! Sessions end when their user is deleted or the password changes.
 //!
 //! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
 
 use bincode::{Decode, Encode};
 
+pub use crate::accounts::deletion::DeleteUser;
 use crate::accounts::sessions::{self, KeepSession};
-use crate::accounts::{identities, password_reset};
-use crate::chat::{files, invitations, members, push};
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
+use crate::accounts::{cleanup, password_reset};
+use crate::chat::{files, members};
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::keys;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
 use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, StoredResult, UserNameRow, UserRoomRow, UserRow};
-use crate::engine::version::{LAST_OWNER_LISTS_ROOMS, ROLES_AND_RENAMES, VERSION_FIRST};
+use crate::engine::version::{ROLES_AND_RENAMES, STEPWISE_DELETION, VERSION_FIRST};
 use crate::engine::view::View;
-use crate::entity::{RoomKind, User, UserRole};
-use crate::event::EventBody;
+use crate::entity::{User, UserRole};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
+use crate::moderation::former_accounts;
 use crate::{attributes, fields, names};
 
-/// The maximum number of rooms that a refusal names. It is bounded because an idempotency record stores the refusal for
-/// a day.
-const ROOMS_NAMED_MAX: usize = 20;
-
 /// The maximum number of former names per user. It is bounded because nobody else can take them.
-const FORMER_NAMES_MAX: usize = 20;
+pub(super) const FORMER_NAMES_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateUser {
@@ -141,11 +138,16 @@ impl Idempotent for UpdateUser {
         }
     }
 
-    /// Answers a retry with the user's current state, because the original answer is not stored.
+    /// Answers a retry with the user's current state, because the original answer is not stored. So the caller must
+    /// still be that user or an admin.
     fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<User, Stop> {
         let StoredResult::UserUpdated { id, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
+        if !now.who.is_admin() && now.who.id != id {
+            let user = self.user.clone();
+            return Err(Refusal::OnlySelfOrAdmin { user }.into());
+        }
         match now.read().row(at::User { user: id })? {
             Some(row) => Ok(UserRow::entity(row, id)),
             None => Err(Refusal::GoneSince {
@@ -154,27 +156,6 @@ impl Idempotent for UpdateUser {
             }
             .into()),
         }
-    }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct DeleteUser {
-    pub user: String,
-}
-
-impl Rules for DeleteUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: true,
-        frees_space: true,
-    };
-
-    fn check(&mut self) -> Result<(), Rejection> {
-        names::check("user", &self.user)
-    }
-
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
-        delete(context, &self.user)
     }
 }
 
@@ -385,8 +366,10 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         rev: context.rev,
         role: Since(UserRole::User),
         avatar: Since(None),
+        is_deleting: Since(false),
     };
     let id = add(context, &row);
+    former_accounts::inherit(context, id, &row.name)?;
     Ok(Applied::new(row.entity(id)))
 }
 
@@ -432,6 +415,7 @@ pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUse
         rev: context.rev,
         role: Since(UserRole::User),
         avatar: Since(avatar),
+        is_deleting: Since(false),
     };
     let id = add(context, &row);
     let (name, role) = (row.name, row.role.0);
@@ -506,17 +490,21 @@ fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, 
         UserRole::Admin => context.put(at::Admin { user }, &AdminRow {}),
         UserRole::User | UserRole::Service => context.delete(at::Admin { user }),
     }
+    if now.role.0 == UserRole::Admin && context.version >= STEPWISE_DELETION {
+        cleanup::after_demotion(context, user)?;
+    }
     Ok(())
 }
 
 /// Writes the row that maps the user's current name to their id and role.
-fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) {
+pub(super) fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) {
     let UserRow { name, role, .. } = row;
     let former = Since(false);
     let named = UserNameRow {
         user,
         role: *role,
         former,
+        is_deleting: row.is_deleting,
     };
     context.put(at::UserName { name }, &named);
 }
@@ -542,6 +530,7 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
         user,
         role: Since(UserRole::User),
         former: Since(true),
+        is_deleting: Since(false),
     };
     context.put(at::UserName { name: from }, &named);
     for (_, room) in memberships(context, user, from)? {
@@ -551,7 +540,7 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
 }
 
 /// Returns the rooms that the user is in. Refuses if there are more than one command may write to.
-fn memberships<V: View>(
+pub(super) fn memberships<V: View>(
     context: &Context<'_, V>,
     user: UserId,
     name: &str,
@@ -568,7 +557,7 @@ fn memberships<V: View>(
     let mut rooms = Vec::with_capacity(index.len());
     for (key, value) in index {
         let at::UserRoom { room: name, .. } = RowKey::decode(&key)?;
-        let UserRoomRow { room } = UserRoomRow::from_bytes(&value).map_err(Fatal::from)?;
+        let UserRoomRow { room, .. } = UserRoomRow::from_bytes(&value).map_err(Fatal::from)?;
         // Check that the room still exists. Deleting a very large room may leave its row in the user's index of rooms.
         if let Some(found) = context.read().room_named(name)?.filter(|found| found.room == room) {
             rooms.push((name.to_owned(), found));
@@ -578,7 +567,7 @@ fn memberships<V: View>(
 }
 
 /// Refuses to remove the last admin. Root may do so, because it can appoint another one.
-fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
+pub(super) fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
     if context.caller.is_root() || user.role.0 != UserRole::Admin {
         return Ok(());
     }
@@ -590,67 +579,6 @@ fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Re
         }
         .into()),
     }
-}
-
-/// Deletes the user and ends their memberships and sessions. Refuses (409) if the user is the last owner of a room that
-/// is not direct, or is in more rooms than one command may write to.
-fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
-    let (id, row) = authorize(context, name)?;
-    context.check_conditions(Some(row.rev))?;
-    check_not_last_admin(context, &row)?;
-    let name = row.name.as_str();
-    let mut owned = Vec::new();
-    for (room_name, RoomNameRow { room, kind, .. }) in memberships(context, id, name)? {
-        // A direct room remains with one member, even if the deleted user was its only owner.
-        let may_be_last = kind == RoomKind::Direct;
-        match members::end_membership(context, room, &room_name, name, may_be_last) {
-            Err(Stop::Refused(Refusal::LastOwner { room, .. })) if context.version >= LAST_OWNER_LISTS_ROOMS => {
-                owned.push(room);
-                continue;
-            }
-            ended => ended?,
-        }
-        context.emit_and_record(
-            room,
-            EventBody::Member {
-                user: name.to_owned(),
-                role: None,
-            },
-        )?;
-    }
-    if !owned.is_empty() {
-        let more = owned.len().saturating_sub(ROOMS_NAMED_MAX) as u64;
-        owned.truncate(ROOMS_NAMED_MAX);
-        let user = name.to_owned();
-        return Err(Refusal::LastOwnerOf {
-            user,
-            rooms: owned,
-            more,
-        }
-        .into());
-    }
-    context.delete_group(&KeyGroup::of::<at::UserRoom>(id));
-    let former = KeyGroup::of::<at::FormerName>(id).range(context.space);
-    for (key, _) in context
-        .state
-        .scan(&former.start, &former.end, false, FORMER_NAMES_MAX)?
-    {
-        context.delete(at::UserName {
-            name: at::FormerName::decode(&key)?.name,
-        });
-    }
-    push::remove_of_user(context, id)?;
-    sessions::end_all(context, id, KeepSession::None)?;
-    files::change_avatar(context, row.avatar.0.as_deref(), None)?;
-    invitations::delete_for_user(context, id)?;
-    identities::delete_for_user(context, id)?;
-    for group in keys::of_user(id) {
-        context.delete_if_any(&group)?;
-    }
-    context.delete(at::UserName { name });
-    context.delete(at::User { user: id });
-    context.touch(Touched::User { user: id });
-    Ok(Applied::new(Deleted))
 }
 
 /// Returns the named user, if the caller is that user or an admin.

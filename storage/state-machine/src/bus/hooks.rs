@@ -4,6 +4,7 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::blocks;
 use crate::bus::consumers::{self, Queue, QueueInfo, QueueKind, QueueRefusal, QueueRow};
 use crate::chat::push::URL_BYTES_MAX;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Idempotent, ReplayContext, Rules};
@@ -12,7 +13,7 @@ use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::StoredResult;
-use crate::engine::version::BUS;
+use crate::engine::version::{BUS, DIRECT_ROOM_RIGHTS};
 use crate::engine::view::View;
 use crate::entity::Role;
 use crate::feeds::changes::ChangeSelector;
@@ -155,9 +156,13 @@ pub(crate) fn allowed_room<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     name: &str,
 ) -> Result<RoomId, Stop> {
-    let room = read.require_room(name)?.room;
+    let found = read.require_room(who, name)?;
+    let room = found.room;
     if !who.may_use_bus() && read.role(who, room)? != Some(Role::Owner) {
         return Err(QueueRefusal::OwnersOnly { room: name.to_owned() }.into());
+    }
+    if !who.may_use_bus() && read.version()? >= DIRECT_ROOM_RIGHTS {
+        blocks::check_direct(read, who, &found)?;
     }
     Ok(room)
 }

@@ -3,6 +3,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::grants::{self, Grantor};
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::hooks::allowed_room;
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
@@ -26,13 +27,15 @@ pub const INCOMING_MAX: usize = 100;
 pub struct IncomingRow {
     name: String,
     sender: UserId,
+    grantor: Grantor,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Incoming {
     pub room: RoomId,
     pub name: String,
-    /// The user that the hook posts as. `None` if that user was deleted, which disables the hook.
+    /// The user that the hook posts as. `None` if the hook is disabled, because that user was deleted or the admin who
+    /// named them is no longer an admin.
     pub sender: Option<String>,
 }
 
@@ -85,7 +88,8 @@ impl Rules for AddIncoming {
             }
             None => {}
         }
-        let row = IncomingRow { name, sender };
+        let grantor = grants::grantor(context, sender);
+        let row = IncomingRow { name, sender, grantor };
         context.put(at::Incoming { room, token }, &row);
         context.touch(Touched::Queues);
         let (name, sender) = (row.name, Some(user));
@@ -143,8 +147,9 @@ impl TypedQuery for ListIncoming {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Incoming>, Stop> {
         let room = allowed_room(read, who, &self.room)?;
         let mut all = Vec::new();
-        for (_, IncomingRow { name, sender }) in of_room(read, room)? {
+        for (_, IncomingRow { name, sender, grantor }) in of_room(read, room)? {
             let sender = match sender {
+                _ if !grants::is_valid(read, grantor)? => None,
                 UserId::ROOT => Some(names::ROOT.to_owned()),
                 user => read.row(at::User { user })?.map(|row| row.name),
             };
@@ -188,10 +193,11 @@ impl TypedQuery for FindIncoming {
             return Err(PrivilegedAction::ReadCredentials.into());
         }
         let Self { room, token } = *self;
-        let IncomingRow { name, sender } = read
+        let IncomingRow { name, sender, grantor } = read
             .row(at::Incoming { room, token })?
             .ok_or(QueueRefusal::NoIncoming)?;
         let caller = match sender {
+            _ if !grants::is_valid(read, grantor)? => return Err(QueueRefusal::NoIncoming.into()),
             UserId::ROOT => Caller::Root,
             user => {
                 let row = read.row(at::User { user })?.ok_or(QueueRefusal::NoIncoming)?;

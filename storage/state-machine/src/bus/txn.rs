@@ -100,6 +100,7 @@ pub fn is_allowed(command: &Command) -> bool {
         | Command::RedactAllOf(_)
         | Command::PinMessage(_)
         | Command::React(_)
+        | Command::RemoveReaction(_)
         | Command::ReportMessage(_)
         | Command::CloseReport(_)
         | Command::PutData(_)

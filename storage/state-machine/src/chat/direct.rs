@@ -1,15 +1,18 @@
 //! Finds or creates the direct room of two users.
 
+use std::ops::Range;
+
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
+use crate::chat::hiding;
 use crate::chat::rooms::{self, NewRoom};
 use crate::engine::apply::{Applied, CommandProperties, Context, DirectRoom, Idempotent, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::refusal::{EntityKind, Refusal};
+use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{RoomRow, Row, StoredResult, UserRoomRow};
+use crate::engine::rows::{Row, StoredResult, UserRoomRow};
 use crate::engine::version::MODERATION;
 use crate::engine::view::View;
 use crate::entity::{Role, Room, RoomKind};
@@ -23,7 +26,8 @@ pub struct DirectRow {
     room: RoomId,
 }
 
-/// Returns the direct room of the caller and another user, and creates it if there is none.
+/// Returns the direct room of the caller and another user, and creates it if there is none. If the caller has
+/// hidden it, it is shown again.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OpenDirect {
     pub user: String,
@@ -31,6 +35,8 @@ pub struct OpenDirect {
 
 /// The prefix of the names that the server generates for direct rooms.
 const NAME_PREFIX: &str = "direct:";
+/// The range in which those names sort: the prefix, followed by a digit.
+pub(super) const GENERATED_NAMES: Range<&str> = "direct:0".."direct::";
 
 /// Returns whether a room name is reserved for the direct rooms that the server creates.
 pub(crate) fn is_reserved(name: &str) -> bool {
@@ -81,6 +87,8 @@ impl Rules for OpenDirect {
             if !is_noted {
                 context.put_invisible(key, &DirectRow { room: room.id });
             }
+            let name = context.caller.name.clone();
+            hiding::set_hidden(context, &room.room, &name, false)?;
             return Ok(Applied::new(DirectRoom { room, created: false }));
         }
         let mut name = format!("{NAME_PREFIX}{one}:{two}");
@@ -170,17 +178,7 @@ impl Idempotent for OpenDirect {
             StoredResult::RoomUpdated { id, rev } => (id, rev, false),
             _ => return Err(Refusal::KeyUsed.into()),
         };
-        let read = now.read();
-        match read.row(at::Room { room: id })? {
-            Some(row) => Ok(DirectRoom {
-                room: RoomRow::entity(row, id, &read.tail(id)?),
-                created,
-            }),
-            None => Err(Refusal::GoneSince {
-                what: EntityKind::Room,
-                rev,
-            }
-            .into()),
-        }
+        let room = rooms::current_room(now, id, rev)?;
+        Ok(DirectRoom { room, created })
     }
 }

@@ -1,5 +1,6 @@
 //! The directory of rooms that any user may join.
 
+use crate::chat::direct::GENERATED_NAMES;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
@@ -44,9 +45,16 @@ impl TypedQuery for FindRooms {
             Some(name) => successor(&at::RoomName { name }.encode(read.space)),
             None => range.start,
         };
+        // Skip the generated names of direct rooms, because a cursor with such a name would show who writes to whom.
+        let key = |name| at::RoomName { name }.encode(read.space);
+        let direct = key(GENERATED_NAMES.start)..key(GENERATED_NAMES.end);
         let (mut items, mut looked_at) = (Vec::new(), 0);
         loop {
-            let rows = read.view.scan(&from, &range.end, false, ROWS_PER_SCAN)?;
+            if direct.contains(&from) {
+                from.clone_from(&direct.end);
+            }
+            let until = if from < direct.start { &direct.start } else { &range.end };
+            let rows = read.view.scan(&from, until, false, ROWS_PER_SCAN)?;
             for (key, value) in &rows {
                 let at::RoomName { name } = RowKey::decode(key)?;
                 looked_at += 1;
@@ -65,6 +73,7 @@ impl TypedQuery for FindRooms {
             }
             match rows.last() {
                 Some((last, _)) if rows.len() == ROWS_PER_SCAN => from = successor(last),
+                _ if from < direct.start => from.clone_from(&direct.end),
                 _ => return Ok(ListPage { items, next: None }),
             }
         }

@@ -63,12 +63,17 @@ impl Idempotent for EditMessage {
         StoredResult::MessageEdited { rev: message.rev }
     }
 
-    /// Answers a retry with the message's current state, because the original response is not stored.
+    /// Answers a retry with the message's current state, because the original response is not stored. So the caller must still
+    /// be allowed to read it.
     fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Message>, Stop> {
         let StoredResult::MessageEdited { rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
-        match now.read().message_named(&self.room, self.seq, rev)? {
+        let read = now.read();
+        if let Some(found) = read.find_room(now.who, &self.room)? {
+            read.check_room_access(now.who, &self.room, &found)?;
+        }
+        match read.message_named(now.who, &self.room, self.seq, rev)? {
             Some(message) => Ok(Box::new(message)),
             None => Err(Refusal::GoneSince {
                 what: EntityKind::Message,
@@ -125,8 +130,8 @@ impl TypedQuery for ListRevisions {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.require_room(&self.room)?;
-        read.require_message(&found, &self.room, self.seq)?;
+        let found = read.require_room(who, &self.room)?;
+        read.require_message(who, &found, &self.room, self.seq)?;
         read.check_room_access(who, &self.room, &found)?;
         let (room, seq) = (found.room, self.seq);
         let after = self
@@ -156,8 +161,8 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
-    let found = read.require_room(&room_name)?;
-    let mut row = read.require_message(&found, &room_name, seq)?;
+    let found = read.require_room(&context.caller, &room_name)?;
+    let mut row = read.require_message(&context.caller, &found, &room_name, seq)?;
     let own = row.sender == context.caller.id || context.caller.is_admin();
     RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
     blocks::check_direct(&read, &context.caller, &found)?;
@@ -212,11 +217,12 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
 
 fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Applied<Deleted>, Stop> {
     let read = context.read();
-    let found = read.require_room(room_name)?;
-    let mut row = read.require_message(&found, room_name, seq)?;
+    let found = read.require_room(&context.caller, room_name)?;
+    let mut row = read.require_message(&context.caller, &found, room_name, seq)?;
     if row.redacted_at_ms.is_some() {
         let room = room_name.to_owned();
-        return Err(Refusal::RedactedAlready { room, seq }.into());
+        let refusal = Refusal::RedactedAlready { room, seq };
+        return Err(read.refuse_about_contents(&context.caller, room_name, &found, refusal));
     }
     let own = row.sender == context.caller.id;
     RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;

@@ -33,8 +33,8 @@ impl TypedQuery for GetMessage {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Message, Stop> {
-        let found = read.require_room(&self.room)?;
-        let row = read.require_message(&found, &self.room, self.seq)?;
+        let found = read.require_room(who, &self.room)?;
+        let row = read.require_message(who, &found, &self.room, self.seq)?;
         read.check_room_access(who, &self.room, &found)?;
         Ok(row.entity(self.room.clone(), self.seq))
     }
@@ -74,7 +74,7 @@ impl TypedQuery for GetPage<'_> {
     }
 
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<PageBounds, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let tail = read.tail(found.room)?;
         let (first, end) = (tail.first_seq.0, tail.last_seq.0 + 1);

@@ -10,7 +10,7 @@ use crate::engine::read::{Reader, ResolvedUser};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
-use crate::engine::version::MODERATION;
+use crate::engine::version::{MODERATION, OPAQUE_REFUSALS};
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
 use crate::feeds::journal::Touched;
@@ -61,24 +61,25 @@ impl Rules for Invite {
             invited,
         } = self;
         let read = context.read();
-        let found = read.require_room(&room_name)?;
+        let found = read.require_room(&context.caller, &room_name)?;
         let room = found.room;
         let named = read.require_user(&user)?;
         let now = read
             .row(at::Invitation { room, user: named.id })?
             .map(|invitation| invitation.rev);
         if !invited {
-            if now.is_none() {
-                let user = named.name;
-                return Err(Refusal::NotInvited { user, room: room_name }.into());
-            }
-            if context.caller.id != named.id {
+            // Only a caller who may withdraw an invitation learns whether there is one.
+            if context.caller.id != named.id && (now.is_some() || context.version >= OPAQUE_REFUSALS) {
                 RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_set_role(
                     false,
                     None,
                     Role::Member,
                     false,
                 )?;
+            }
+            if now.is_none() {
+                let user = named.name;
+                return Err(Refusal::NotInvited { user, room: room_name }.into());
             }
             context.check_conditions(now)?;
             delete(context, (room, &room_name), named.id)?;
@@ -192,7 +193,7 @@ impl TypedQuery for ListInvited {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invited>, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         RoomAccess::of(read, who, &self.room, &found)?.check_list_invited()?;
         let range = KeyGroup::of::<at::Invitation>(found.room).range(read.space);
         let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;

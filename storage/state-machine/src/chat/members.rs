@@ -4,7 +4,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
-use crate::chat::invitations;
+use crate::chat::{hiding, invitations};
 use crate::engine::apply::{
     Applied, Changed, CommandProperties, Context, Deleted, Idempotent, Joined, ReplayContext, RoomAccess, Rules,
 };
@@ -13,15 +13,16 @@ use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::ResolvedUser;
 use crate::engine::refusal::Refusal;
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
-use crate::engine::version::{MODERATION, VERSION_FIRST};
+use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Member, Role, RoomKind, UserRole};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::moderation::bans;
 use crate::names;
 
@@ -84,6 +85,7 @@ impl Idempotent for PutMember {
     }
 }
 
+/// Removes a member. A member of a direct room who removes themselves only hides the room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RemoveMember {
     pub room: String,
@@ -127,7 +129,7 @@ impl Rules for MuteRoom {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(&context.caller, &self.room)?;
         bans::check(&read, &context.caller, &self.room, &found)?;
         let room = found.room;
         let (user, name) = (context.caller.id, context.caller.name.clone());
@@ -173,7 +175,7 @@ impl TypedQuery for CheckTyping {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Typist, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         blocks::check_direct(read, who, &found)?;
         let room = found.room;
@@ -206,7 +208,7 @@ impl TypedQuery for ListMembers {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Member>, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let after = self
@@ -239,7 +241,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     } = command;
     let room_name = room_name.as_str();
     let read = context.read();
-    let found = read.require_room(room_name)?;
+    let found = read.require_room(&context.caller, room_name)?;
     let room = found.room;
     let ResolvedUser { id, name: user, .. } = read.require_user(&user)?;
     let now = read.member(room, id, &user)?;
@@ -264,6 +266,9 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     if let Some(now) = now
         && now.role == wanted
     {
+        if is_self && now.is_hidden.0 {
+            hiding::set_hidden(context, room_name, &user, false)?;
+        }
         return Ok(Applied::new(Joined {
             member: now.entity(user),
             created: false,
@@ -295,7 +300,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
                     user: id,
                     room: room_name,
                 },
-                &UserRoomRow { room },
+                &UserRoomRow::new(room),
             );
             new_member_row(context, id, wanted, &tail)
         }
@@ -341,23 +346,33 @@ pub(crate) fn new_member_row<V: View>(
         read_count: tail.count,
         delivered: Since(Seq(0)),
         receipt_rev: Since(Revision(0)),
+        is_hidden: Since(false),
     }
 }
 
 fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) -> Result<Applied<Deleted>, Stop> {
     let read = context.read();
-    let found = read.require_room(room_name)?;
+    let found = read.require_room(&context.caller, room_name)?;
     let room = found.room;
     let ResolvedUser { id, name, .. } = read.require_user(user)?;
     let user = name.as_str();
+    let is_self = context.caller.id == id;
     let Some(member) = read.member(room, id, user)? else {
         let (user, room) = (user.to_owned(), room_name.to_owned());
-        return Err(Refusal::NotInRoom { user, room }.into());
+        let refusal = Refusal::NotInRoom { user, room };
+        return Err(match is_self {
+            true => refusal.into(),
+            false => read.refuse_about_contents(&context.caller, room_name, &found, refusal),
+        });
     };
-    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_remove(context.caller.id == id, member.role)?;
+    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_remove(is_self, member.role)?;
     context.check_conditions(Some(member.rev))?;
     if found.kind == RoomKind::Direct {
-        return Err(fixed_members(room_name).into());
+        if !is_self || context.version < DIRECT_ROOM_RIGHTS {
+            return Err(fixed_members(room_name).into());
+        }
+        hiding::set_hidden(context, room_name, user, true)?;
+        return Ok(Applied::new(Deleted));
     }
     end_membership(context, room, room_name, user, false)?;
     context.delete(at::UserRoom {
@@ -409,6 +424,36 @@ pub(crate) fn end_membership<V: View>(
     context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;
     Ok(())
+}
+
+/// If `leaving` is the room's last owner, makes the longest-standing other member an owner too. Only the first
+/// [`MEMBERSHIPS_ENDED_MAX`] members by name are considered. Returns how many members it has read.
+pub(crate) fn replace_last_owner<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    leaving: &str,
+) -> Result<usize, Fatal> {
+    let read = context.read();
+    let mut tail = read.tail(room)?;
+    if tail.owners > 1 || read.require(at::Member { room, user: leaving })?.role != Role::Owner {
+        return Ok(0);
+    }
+    let range = KeyGroup::of::<at::Member>(room).range(context.space);
+    let rows = read.view.scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX)?;
+    let decoded = rows
+        .iter()
+        .map(|(key, value)| Ok((at::Member::decode(key)?.user, MemberRow::from_bytes(value)?)));
+    let members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
+    let others = members.into_iter().filter(|(name, _)| *name != leaving);
+    if let Some((user, mut member)) = others.min_by_key(|(_, row)| (row.joined_rev.0, row.joined_at_ms, row.user)) {
+        (member.role, member.rev) = (Role::Owner, context.rev);
+        (tail.owners, tail.rev) = (tail.owners + 1, context.rev);
+        context.put(at::Member { room, user }, &member);
+        context.put(at::RoomTail { room }, &tail);
+        let (user, role) = (user.to_owned(), Some(Role::Owner));
+        context.emit_and_record(room, EventBody::Member { user, role })?;
+    }
+    Ok(rows.len())
 }
 
 /// Moves a membership to the user's new name and emits the event.

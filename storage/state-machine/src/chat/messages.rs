@@ -11,7 +11,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::chat::files::{self, FileId};
 use crate::chat::mentions::{Mentions, MessageLocation};
-use crate::chat::{mentions, push, receipts, threads};
+use crate::chat::{hiding, mentions, push, receipts, threads};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, Sent, SentBatch,
 };
@@ -195,7 +195,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
-    let found = read.require_room(&room_name)?;
+    let found = read.require_room(&context.caller, &room_name)?;
     read.check_room_access(&context.caller, &room_name, &found)?;
     blocks::check_direct(&read, &context.caller, &found)?;
     let imports = messages
@@ -207,8 +207,13 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     let mentions = messages.iter().map(|message| &message.mentions.0);
     mentions::check_mention_room(context, &room_name, &found, mentions)?;
     let room = found.room;
-    let before = read.tail(room)?;
+    let mut before = read.tail(room)?;
     context.check_conditions(Some(before.rev))?;
+    let is_shown_again = found.has_hidden.0 && has_new_message(context, room, &before, &messages)?;
+    if is_shown_again {
+        hiding::show_to_all(context, &room_name, found)?;
+        before = context.read().tail(room)?;
+    }
 
     let mut tail = before;
     let mut sent = Vec::with_capacity(messages.len());
@@ -271,7 +276,32 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
             sender,
         })
     };
+    let replayed = replayed && !is_shown_again;
     Ok(Applied { answer, replayed })
+}
+
+/// Returns whether the caller has not sent one of the messages before.
+fn has_new_message<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    messages: &[NewMessage],
+) -> Result<bool, Stop> {
+    let sender = context.caller.id;
+    for message in messages {
+        let Some(client_id) = &message.client_id else {
+            return Ok(true);
+        };
+        let earlier = context.read_uncached(at::ClientId {
+            room,
+            sender,
+            client_id,
+        })?;
+        if earlier.is_none_or(|earlier| earlier.seq < tail.first_seq) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// A stored message: either a new one, or an earlier one with the same client id.

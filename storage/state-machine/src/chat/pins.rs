@@ -46,8 +46,8 @@ impl Rules for PinMessage {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.require_room(&self.room)?;
-        let message = read.require_message(&found, &self.room, self.seq)?;
+        let found = read.require_room(&context.caller, &self.room)?;
+        let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_update()?;
         context.check_conditions(Some(message.rev))?;
         let (room, seq) = (found.room, self.seq);
@@ -107,7 +107,7 @@ impl TypedQuery for ListPins {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Pinned>, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let shown = pins(read, room)?.into_iter().map(|(seq, pin)| {

@@ -7,17 +7,18 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::chat::history::StoredPage;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
-use crate::engine::version::PINS_REACTIONS;
+use crate::engine::version::{DIRECT_ROOM_RIGHTS, PINS_REACTIONS, REACTION_REMOVAL};
 use crate::engine::view::View;
 use crate::event::EventBody;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::moderation::bulk_redactions::Sender;
 use crate::names;
 
 /// The maximum number of different reactions to one message.
@@ -74,10 +75,10 @@ impl Rules for React {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.require_room(&self.room)?;
-        let message = read.require_message(&found, &self.room, self.seq)?;
+        let found = read.require_room(&context.caller, &self.room)?;
+        let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         read.check_room_access(&context.caller, &self.room, &found)?;
-        if self.there {
+        if self.there || context.version >= DIRECT_ROOM_RIGHTS {
             blocks::check_direct(&read, &context.caller, &found)?;
         }
         context.check_conditions(Some(message.rev))?;
@@ -85,66 +86,130 @@ impl Rules for React {
         if message.text.is_none() {
             return Err(Refusal::EditOfRedacted { room: self.room, seq }.into());
         }
-        let (all, own) = (at::Reactions { room, seq }, at::Reacted { room, seq, user });
-        let mut counts = read.row(all)?.unwrap_or_default();
-        let mut mine = read.row(own)?.unwrap_or_default();
-        let is_mine = mine.keys.iter().position(|key| is_same(key, &self.key));
-        if is_mine.is_some() == self.there {
-            return Ok(Applied::new(Changed));
-        }
-        let index = counts.keys.iter().position(|(key, _)| is_same(key, &self.key));
-        let (key, count) = if let Some(is_mine) = is_mine {
-            mine.keys.remove(is_mine);
-            let index = index.ok_or_else(|| {
-                Fatal::Corrupt(format!(
-                    "a reaction to message {seq} is missing from the message's reaction counts"
-                ))
-            })?;
-            counts.keys[index].1 -= 1;
-            match counts.keys[index].1 {
-                0 => counts.keys.remove(index),
-                _ => counts.keys[index].clone(),
-            }
-        } else {
-            let index = match index {
-                Some(index) => index,
-                None if counts.keys.len() < KEYS_MAX => {
-                    counts.keys.push((self.key, 0));
-                    counts.keys.len() - 1
-                }
-                None => {
-                    let keys_max = KEYS_MAX as u64;
-                    return Err(Refusal::TooManyReactions { seq, keys_max }.into());
-                }
-            };
-            counts.keys[index].1 += 1;
-            if mine.keys.is_empty() {
-                mine.user.clone_from(&context.caller.name);
-            }
-            mine.keys.push(counts.keys[index].0.clone());
-            counts.keys[index].clone()
-        };
-        match counts.keys.is_empty() {
-            true => context.delete(all),
-            false => context.put(all, &counts),
-        }
-        match mine.keys.is_empty() {
-            true => context.delete(own),
-            false => context.put(own, &mine),
-        }
-        let (user, there) = (context.caller.name.clone(), self.there);
-        context.emit_and_record(
-            room,
-            EventBody::Reaction {
-                seq,
-                key,
-                user,
-                count,
-                there,
-            },
-        )?;
+        set(context, at::Reacted { room, seq, user }, self.key, self.there)?;
         Ok(Applied::new(Changed))
     }
+}
+
+/// Removes a user's reaction. Does nothing if there is none. For callers who may redact that user's messages.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct RemoveReaction {
+    pub room: String,
+    pub seq: Seq,
+    pub key: String,
+    pub user: Sender,
+}
+
+impl RemoveReaction {
+    pub fn new(room: String, seq: Seq, key: String, user: Sender) -> Self {
+        Self { room, seq, key, user }
+    }
+}
+
+impl Rules for RemoveReaction {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: REACTION_REMOVAL,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        if let Sender::Name(name) = &self.user {
+            names::check("user", name)?;
+        }
+        check_key(&self.key)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, who) = (context.read(), &context.caller);
+        let found = read.require_room(who, &self.room)?;
+        let user = match self.user {
+            Sender::Id(id) => id,
+            Sender::Name(name) if name == names::ROOT => UserId::ROOT,
+            Sender::Name(name) => read.require_user(&name)?.id,
+        };
+        let message = read.require_message(who, &found, &self.room, self.seq)?;
+        RoomAccess::of(&read, who, &self.room, &found)?.check_remove_reaction(user == who.id)?;
+        context.check_conditions(Some(message.rev))?;
+        let (room, seq) = (found.room, self.seq);
+        set(context, at::Reacted { room, seq, user }, self.key, false)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Adds the reaction `key` to the row `own` if `there` is true, and otherwise removes it.
+fn set<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: String, there: bool) -> Result<(), Stop> {
+    let at::Reacted { room, seq, user } = own;
+    let all = at::Reactions { room, seq };
+    let mut counts = context.read().row(all)?.unwrap_or_default();
+    let mut mine = context.read().row(own)?.unwrap_or_default();
+    let is_mine = mine.keys.iter().position(|other| is_same(other, &key));
+    if is_mine.is_some() == there {
+        return Ok(());
+    }
+    let index = counts.keys.iter().position(|(other, _)| is_same(other, &key));
+    let (key, count) = if let Some(is_mine) = is_mine {
+        mine.keys.remove(is_mine);
+        let index = index.ok_or_else(|| {
+            Fatal::Corrupt(format!(
+                "a reaction to message {seq} is missing from the message's reaction counts"
+            ))
+        })?;
+        counts.keys[index].1 -= 1;
+        match counts.keys[index].1 {
+            0 => counts.keys.remove(index),
+            _ => counts.keys[index].clone(),
+        }
+    } else {
+        let index = match index {
+            Some(index) => index,
+            None if counts.keys.len() < KEYS_MAX => {
+                counts.keys.push((key, 0));
+                counts.keys.len() - 1
+            }
+            None => {
+                let keys_max = KEYS_MAX as u64;
+                return Err(Refusal::TooManyReactions { seq, keys_max }.into());
+            }
+        };
+        counts.keys[index].1 += 1;
+        if mine.keys.is_empty() {
+            mine.user.clone_from(&context.caller.name);
+        }
+        mine.keys.push(counts.keys[index].0.clone());
+        counts.keys[index].clone()
+    };
+    match counts.keys.is_empty() {
+        true => context.delete(all),
+        false => context.put(all, &counts),
+    }
+    match mine.keys.is_empty() {
+        true => context.delete(own),
+        false => context.put(own, &mine),
+    }
+    // Use the current name, or the stored one if the user was deleted.
+    let user = match user == context.caller.id {
+        true => context.caller.name.clone(),
+        false => context.read().row(at::User { user })?.map_or(mine.user, |row| row.name),
+    };
+    context.emit_and_record(
+        room,
+        EventBody::Reaction {
+            seq,
+            key,
+            user,
+            count,
+            there,
+        },
+    )?;
+    Ok(())
+}
+
+/// Returns the keys of a user's reactions to a message.
+pub(crate) fn keys_of<V: View + ?Sized>(read: &Reader<'_, V>, own: at::Reacted) -> Result<Vec<String>, Fatal> {
+    Ok(read.row(own)?.unwrap_or_default().keys)
 }
 
 /// Lists the users who reacted to a message, with their reactions. For anyone who may read the message.
@@ -175,6 +240,7 @@ pub struct Reaction {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reactor {
+    pub id: UserId,
     pub user: String,
     pub keys: Vec<String>,
 }
@@ -192,8 +258,8 @@ impl TypedQuery for ListReactions {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Reactions, Stop> {
-        let found = read.require_room(&self.room)?;
-        read.require_message(&found, &self.room, self.seq)?;
+        let found = read.require_room(who, &self.room)?;
+        read.require_message(who, &found, &self.room, self.seq)?;
         read.check_room_access(who, &self.room, &found)?;
         let (room, seq) = (found.room, self.seq);
         let after = self
@@ -204,14 +270,12 @@ impl TypedQuery for ListReactions {
             let UserReactionsRow { user, keys } = UserReactionsRow::from_bytes(value)?;
             // Use the current name, or the stored one if the user was deleted.
             let user = read.row(at::User { user: id })?.map_or(user, |row| row.name);
-            Ok(Some((id, Reactor { user, keys })))
+            Ok(Some(Reactor { id, user, keys }))
         };
         let group = KeyGroup::of::<at::Reacted>((room, seq));
-        let ListPage { items, next } = list(read, group, after, self.limit, reactor, |(id, _)| *id)?;
-        let items = items.into_iter().map(|(_, reactor)| reactor).collect();
         Ok(Reactions {
             reactions: render(read, room, seq, who.id)?,
-            users: ListPage { items, next },
+            users: list(read, group, after, self.limit, reactor, |last| last.id)?,
         })
     }
 }

@@ -37,8 +37,9 @@ pub struct ReadState {
 }
 
 impl ReadState {
-    pub(crate) fn of(tail: &RoomTailRow, member: &MemberRow) -> Self {
-        let read = match member.joined_rev.0 {
+    /// Returns the read position by the member's row, without regard to the messages that the member has sent since.
+    pub(crate) fn stored_read(tail: &RoomTailRow, member: &MemberRow) -> Seq {
+        match member.joined_rev.0 {
             // The member joined before cluster version 4, which introduced unread counts. All messages from before that
             // version count as read.
             Revision(0) => {
@@ -46,7 +47,11 @@ impl ReadState {
                 member.read.0.max(member.joined_seq).max(old)
             }
             _ => member.read.0,
-        };
+        }
+    }
+
+    pub(crate) fn of(tail: &RoomTailRow, member: &MemberRow) -> Self {
+        let read = Self::stored_read(tail, member);
         let spoke = tail
             .recent_senders
             .0
@@ -192,7 +197,7 @@ pub fn check(rooms: &[Receipt]) -> Result<(), Rejection> {
 
 fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: bool) -> Result<(), Stop> {
     let (read, who) = (context.read(), &context.caller);
-    let found = match read.room_named(&receipt.room)? {
+    let found = match read.find_room(who, &receipt.room)? {
         Some(found) => found,
         None if where_possible => return Ok(()),
         None => return Err(Refusal::NoRoom { room: receipt.room }.into()),
@@ -286,7 +291,7 @@ impl TypedQuery for ListReceipts {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let tail = read.tail(room)?;
@@ -332,8 +337,8 @@ impl TypedQuery for GetStatus {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<MessageStatus, Stop> {
-        let found = read.require_room(&self.room)?;
-        let message = read.require_message(&found, &self.room, self.seq)?;
+        let found = read.require_room(who, &self.room)?;
+        let message = read.require_message(who, &found, &self.room, self.seq)?;
         read.check_room_access(who, &self.room, &found)?;
         let tail = read.tail(found.room)?;
         let range = KeyGroup::of::<at::Member>(found.room).range(read.space);
@@ -388,7 +393,7 @@ impl TypedQuery for GetUnread {
         let mut rooms = Vec::new();
         read.view
             .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
-                rooms.push(UserRoomRow::from_bytes(value)?.room);
+                rooms.extend(UserRoomRow::listed_room(value)?);
                 Ok(())
             })?;
         let mut all = UnreadTotals::default();

@@ -13,14 +13,14 @@ use crate::engine::apply::{
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::keys::{self, KeyGroup, RowKey, at};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
 use crate::engine::read::ResolvedUser;
 use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
 use crate::engine::rows::{
     DeletedRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, StoredResult, UserRoomRow,
 };
-use crate::engine::version::{FEEDS, MODERATION, VERSION_FIRST};
+use crate::engine::version::{FEEDS, MODERATION, OPAQUE_REFUSALS, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Join, Role, Room, RoomKind};
 use crate::event::EventBody;
@@ -152,16 +152,17 @@ impl Idempotent for UpdateRoom {
         let StoredResult::RoomUpdated { id, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
         };
-        let read = now.read();
-        match read.row(at::Room { room: id })? {
-            Some(row) => Ok(RoomRow::entity(row, id, &read.tail(id)?)),
-            None => Err(Refusal::GoneSince {
-                what: EntityKind::Room,
-                rev,
-            }
-            .into()),
-        }
+        current_room(now, id, rev)
     }
+}
+
+/// Returns the current state of the room that a repeated command changed at `rev`, if the caller may still read it.
+pub(super) fn current_room<V: View>(now: &ReplayContext<'_, V>, room: RoomId, rev: Revision) -> Result<Room, Stop> {
+    let read = now.read();
+    let what = EntityKind::Room;
+    let row = read.row(at::Room { room })?.ok_or(Refusal::GoneSince { what, rev })?;
+    read.check_room_access(now.who, &row.name, &read.require_room(now.who, &row.name)?)?;
+    Ok(row.entity(room, &read.tail(room)?))
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -202,7 +203,7 @@ impl TypedQuery for GetRoom {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Room, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         Ok(read.room(found.room)?.entity(found.room, &read.tail(found.room)?))
     }
@@ -219,8 +220,9 @@ pub struct ListRooms {
 impl TypedQuery for ListRooms {
     type Answer = ListPage<Room>;
 
+    /// The scan may have to skip many hidden rooms.
     fn may_take_long(&self) -> bool {
-        is_long(self.limit)
+        true
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -245,11 +247,11 @@ impl TypedQuery for ListRooms {
             )
         };
         let room = |_: &[u8], value: &[u8]| {
-            let room = if all {
-                RoomNameRow::from_bytes(value)?.room
-            } else {
-                UserRoomRow::from_bytes(value)?.room
+            let room = match all {
+                true => Some(RoomNameRow::from_bytes(value)?.room),
+                false => UserRoomRow::listed_room(value)?,
             };
+            let Some(room) = room else { return Ok(None) };
             // Deleting a very large room may leave rows in its members' room indexes. Skip them.
             match read.row(at::Room { room })? {
                 Some(row) => Ok(Some(RoomRow::entity(row, room, &read.tail(room)?))),
@@ -270,11 +272,22 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
         members: others,
         attributes,
     } = command;
-    let existing = context.read().room_named(&name)?;
-    let existing_rev = existing
-        .map(|row| context.read().tail(row.room))
-        .transpose()?
-        .map(|tail| tail.rev);
+    let is_opaque = context.version >= OPAQUE_REFUSALS;
+    // Refuse a reserved name before looking it up, which would show whether two users have a direct room.
+    if is_opaque && direct::is_reserved(&name) {
+        context.check_conditions(None)?;
+        return Err(Refusal::ReservedName { name }.into());
+    }
+    let read = context.read();
+    let existing = read.room_named(&name)?;
+    let existing_rev = match existing {
+        // The current revision would show an outsider when the room was last written to.
+        Some(row) if is_opaque && split_fatal(read.check_room_access(&context.caller, &name, &row))?.is_err() => {
+            Some(row.created_rev)
+        }
+        Some(row) => Some(read.tail(row.room)?.rev),
+        None => None,
+    };
     blocks::check_all(&context.read(), &context.caller, &others)?;
     context.check_conditions(existing_rev)?;
     if existing.is_some() {
@@ -346,6 +359,7 @@ pub(crate) fn insert<V: View>(
             kind,
             created_rev: context.rev,
             has_bans: Since(false),
+            has_hidden: Since(false),
             join: Since(None),
         },
     );
@@ -359,7 +373,7 @@ pub(crate) fn insert<V: View>(
                 user: *user,
                 room: &row.name,
             },
-            &UserRoomRow { room },
+            &UserRoomRow::new(room),
         );
         context.touch(Touched::Joined { room, user: *user });
     }
@@ -379,7 +393,7 @@ fn first_members<V: View>(
         members.push((context.caller.name.clone(), context.caller.id, Role::Owner));
     }
     for name in others {
-        let Some(ResolvedUser { id, name, .. }) = context.read().user_named(&name)? else {
+        let Some(ResolvedUser { id, name, .. }) = context.read().active_user(&name)? else {
             return Err(Refusal::UnknownMember { user: name }.into());
         };
         // Two names may belong to the same user.
@@ -484,7 +498,7 @@ fn authorize<V: View>(
     check: impl FnOnce(&RoomAccess<'_>) -> Result<(), Stop>,
 ) -> Result<RoomNameRow, Stop> {
     let read = context.read();
-    let room = read.require_room(name)?;
+    let room = read.require_room(&context.caller, name)?;
     check(&RoomAccess::of(&read, &context.caller, name, &room)?)?;
     context.check_conditions(Some(read.tail(room.room)?.rev))?;
     Ok(room)

@@ -60,7 +60,7 @@ impl TypedQuery for GetScope {
         };
         let rooms = match &self.room {
             Some(name) => {
-                let found = read.require_room(name)?;
+                let found = read.require_room(who, name)?;
                 read.check_room_access(who, name, &found)?;
                 Some(BTreeSet::from([found.room]))
             }

@@ -12,10 +12,10 @@ use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long};
-use crate::engine::read::Reader;
+use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomTailRow, Row};
+use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row};
 use crate::engine::version::RECEIPTS;
 use crate::engine::view::View;
 use crate::entity::Message;
@@ -261,9 +261,9 @@ impl Rules for ReadThread {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, user) = (context.read(), context.caller.id);
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(&context.caller, &self.room)?;
         let (room, thread) = (found.room, self.thread);
-        let all = require_thread(&read, room, &self.room, thread)?;
+        let all = require_thread(&read, &context.caller, &found, &self.room, thread)?;
         bans::check(&read, &context.caller, &self.room, &found)?;
         let Some(member) = read.member(room, user, &context.caller.name)? else {
             return Err(Refusal::NotAMember { room: self.room }.into());
@@ -301,16 +301,15 @@ impl Rules for ReadThread {
 
 fn require_thread<V: View + ?Sized>(
     read: &Reader<'_, V>,
-    room: RoomId,
+    who: &AuthenticatedCaller,
+    found: &RoomNameRow,
     name: &str,
-    thread: Seq,
+    seq: Seq,
 ) -> Result<ThreadRow, Stop> {
-    let row = read.row(at::Thread { room, seq: thread })?;
-    let room = || name.to_owned();
-    Ok(row.ok_or_else(|| Refusal::NoThread {
-        room: room(),
-        seq: thread,
-    })?)
+    read.row(at::Thread { room: found.room, seq })?.ok_or_else(|| {
+        let room = name.to_owned();
+        read.refuse_about_contents(who, name, found, Refusal::NoThread { room, seq })
+    })
 }
 
 /// A thread as seen by one reader.
@@ -367,7 +366,7 @@ impl TypedQuery for ListThreads {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let room = found.room;
         let range = KeyGroup::of::<at::LastAnswer>(room).range(read.space);
@@ -415,9 +414,9 @@ impl TypedQuery for GetThread {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ThreadPage, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         let (room, thread) = (found.room, self.thread);
-        let row = require_thread(read, room, &self.room, thread)?;
+        let row = require_thread(read, who, &found, &self.room, thread)?;
         read.check_room_access(who, &self.room, &found)?;
         let key_of = |seq| at::Answer { room, thread, seq }.encode(read.space);
         let from = key_of(Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1))));

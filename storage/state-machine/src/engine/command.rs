@@ -4,6 +4,7 @@
 use bincode::{BorrowDecode, Decode, Encode};
 
 use crate::accounts::blocks::BlockUser;
+use crate::accounts::cleanup::ContinueCleanup;
 use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
@@ -27,7 +28,7 @@ use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::messages::SendMessages;
 use crate::chat::pins::PinMessage;
 use crate::chat::push::{ClaimDue, ForgetDevice, KeepPushKey, PutDevice, PutNotifications};
-use crate::chat::reactions::React;
+use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
 use crate::chat::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
 use crate::chat::threads::ReadThread;
@@ -374,4 +375,6 @@ commands! {
     PauseHook -> Changed, once;
     AddIncoming -> Incoming, once;
     DeleteIncoming -> Deleted, keyed;
+    RemoveReaction -> Changed, keyed;
+    ContinueCleanup -> Swept, once;
 }

@@ -8,6 +8,8 @@ use std::fmt::{self, Debug};
 use std::ops::Range;
 
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
+use crate::accounts::cleanup::CleanupRow;
+use crate::accounts::grants::GrantedSessionRow;
 use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::user_data::{DataKeysRow, DataRow};
@@ -36,6 +38,9 @@ use crate::feeds::private_events::PrivateEventRow;
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
+use crate::moderation::former_accounts::{
+    EverBannedRow, FormerAccountKeyRow, FormerAccountsRow, PredecessorsRow, SuccessorRow,
+};
 use crate::moderation::reports::{ReportRow, ReportedRow};
 use crate::moderation::retention::{HourRow, RetentionIndexRow};
 
@@ -194,6 +199,21 @@ keys! {
     DataKeys { user: UserId } = 0x14, DataKeysRow = 45, User;
     /// One value in the user's private data.
     Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, User;
+
+    /// A session that an admin opened for another user, keyed by the revision that created the session.
+    GrantedSession { admin: UserId, began: Revision } = 0xb0, GrantedSessionRow = 208, Nothing;
+    /// The unfinished work for a user who is being deleted or is no longer an admin.
+    Cleanup { user: UserId } = 0xb1, CleanupRow = 209, Nothing;
+    /// Marks a user who has ever been banned from a room.
+    EverBanned { user: UserId } = 0xb2, EverBannedRow = 210, User;
+    /// The key of the hashes in `FormerAccounts`.
+    FormerAccountKey {} = 0xb3, FormerAccountKeyRow = 211, Nothing;
+    /// The banned or blocked accounts that had a name or an identity, keyed by its hash.
+    FormerAccounts { hash: TokenHash } = 0xb4, FormerAccountsRow = 212, Nothing;
+    /// The earlier accounts whose bans and blocks apply to the user.
+    Predecessors { user: UserId } = 0xb5, PredecessorsRow = 213, User;
+    /// The latest account that has this user as a predecessor.
+    Successor { user: UserId } = 0xb6, SuccessorRow = 214, Nothing;
 
     /// The position up to which a node has taken responsibility for sending push notifications.
     Notifier {} = 0x80, NotifierRow = 160, Nothing;

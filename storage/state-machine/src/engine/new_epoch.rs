@@ -108,6 +108,7 @@ impl NewEpoch {
         let gone = [
             KeyGroup::all::<at::Session>(),
             KeyGroup::all::<at::UserSession>(),
+            KeyGroup::all::<at::GrantedSession>(),
             KeyGroup::all::<at::PasswordToken>(),
             KeyGroup::all::<at::Devices>(),
             KeyGroup::all::<at::Eager>(),

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use crate::chat::direct;
 use crate::engine::command::Caller;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::refusal::Refusal;
@@ -10,7 +11,7 @@ use crate::engine::rows::{
     LockRow, MemberRow, MessageRow, RoomNameRow, RoomRow, RoomTailRow, Row, SessionRow, SystemRow, UserRow, VersionRow,
     WaiterRow,
 };
-use crate::engine::version::VERSION_FIRST;
+use crate::engine::version::{OPAQUE_REFUSALS, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Message, Role, RoomKind, UserRole};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
@@ -111,16 +112,26 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     /// Finds a user by their current name or a former one.
     pub(crate) fn user_named(&self, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
+        Ok(self.find_user(name)?.map(|(user, _)| user))
+    }
+
+    /// Like [`Self::user_named`], but `None` also for a user who is being deleted.
+    pub(crate) fn active_user(&self, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
+        let found = self.find_user(name)?;
+        Ok(found.and_then(|(user, is_deleting)| (!is_deleting).then_some(user)))
+    }
+
+    /// Like [`Self::user_named`], and also returns whether the user is being deleted.
+    fn find_user(&self, name: &str) -> Result<Option<(ResolvedUser, bool)>, Fatal> {
         let Some(row) = self.row(at::UserName { name })? else {
             return Ok(None);
         };
         let id = row.user;
-        if row.former.0 {
-            let UserRow { name, role, .. } = self.user(id)?;
-            return Ok(Some(ResolvedUser { id, name, role: role.0 }));
-        }
-        let (name, role) = (name.to_owned(), row.role.0);
-        Ok(Some(ResolvedUser { id, name, role }))
+        let (name, role, is_deleting) = match row.former.0 {
+            true => self.user(id).map(|user| (user.name, user.role.0, user.is_deleting.0))?,
+            false => (name.to_owned(), row.role.0, row.is_deleting.0),
+        };
+        Ok(Some((ResolvedUser { id, name, role }, is_deleting)))
     }
 
     pub(crate) fn user(&self, user: UserId) -> Result<UserRow, Fatal> {
@@ -145,6 +156,11 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(row.filter(|row| row.user == user))
     }
 
+    /// Like [`Self::member`], but `None` also if the member has hidden the room.
+    pub(crate) fn following_member(&self, room: RoomId, user: UserId, name: &str) -> Result<Option<MemberRow>, Fatal> {
+        Ok(self.member(room, user, name)?.filter(|row| !row.is_hidden.0))
+    }
+
     /// Authenticates the caller at a time of the replicated clock. An unknown user is refused as unauthenticated.
     pub(crate) fn authenticate(&self, caller: &Caller, now_ms: u64) -> Result<AuthenticatedCaller, Stop> {
         match caller {
@@ -153,7 +169,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
                 ..AuthenticatedCaller::new(UserId::ROOT, names::ROOT.to_owned())
             }),
             Caller::Session(token) => self.authenticate_session(*token, now_ms),
-            Caller::User(name) => match self.user_named(name)? {
+            Caller::User(name) => match self.active_user(name)? {
                 Some(ResolvedUser { id, name, role }) => Ok(AuthenticatedCaller {
                     role,
                     now_ms,
@@ -183,16 +199,49 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Returns the message that a request names, or refuses with 404.
-    pub(crate) fn require_message(&self, room: &RoomNameRow, name: &str, seq: Seq) -> Result<MessageRow, Stop> {
+    pub(crate) fn require_message(
+        &self,
+        who: &AuthenticatedCaller,
+        room: &RoomNameRow,
+        name: &str,
+        seq: Seq,
+    ) -> Result<MessageRow, Stop> {
         let row = self.row(at::Message { room: room.room, seq })?;
-        let room = || name.to_owned();
-        Ok(row.ok_or_else(|| Refusal::NoMessage { room: room(), seq })?)
+        row.ok_or_else(|| {
+            let missing = Refusal::NoMessage {
+                room: name.to_owned(),
+                seq,
+            };
+            self.refuse_about_contents(who, name, room, missing)
+        })
+    }
+
+    /// Returns `refusal`, which says something about the inside of a room. A caller who may not read the room gets the
+    /// refusal for that instead, and so cannot tell what is in the room from what is not.
+    pub(crate) fn refuse_about_contents(
+        &self,
+        who: &AuthenticatedCaller,
+        name: &str,
+        room: &RoomNameRow,
+        refusal: Refusal,
+    ) -> Stop {
+        match self.version() {
+            Ok(version) if version < OPAQUE_REFUSALS => refusal.into(),
+            Ok(_) => self.check_room_access(who, name, room).err().unwrap_or(refusal.into()),
+            Err(fatal) => fatal.into(),
+        }
     }
 
     /// Returns the current state of the message that had this room name and seq at revision `rev`, or `None` if it is
     /// gone. A room that was created later under the same name does not match.
-    pub(crate) fn message_named(&self, room_name: &str, seq: Seq, rev: Revision) -> Result<Option<Message>, Fatal> {
-        let found = self.room_named(room_name)?.filter(|room| room.created_rev <= rev);
+    pub(crate) fn message_named(
+        &self,
+        who: &AuthenticatedCaller,
+        room_name: &str,
+        seq: Seq,
+        rev: Revision,
+    ) -> Result<Option<Message>, Fatal> {
+        let found = self.find_room(who, room_name)?.filter(|room| room.created_rev <= rev);
         let Some(found) = found else {
             return Ok(None);
         };
@@ -226,15 +275,29 @@ impl<V: View + ?Sized> Reader<'_, V> {
     /// Returns the user that a request names, or refuses with 404.
     pub(crate) fn require_user(&self, name: &str) -> Result<ResolvedUser, Stop> {
         Ok(self
-            .user_named(name)?
+            .active_user(name)?
             .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
     }
 
     /// Returns the room that a request names, or refuses with 404.
-    pub(crate) fn require_room(&self, name: &str) -> Result<RoomNameRow, Stop> {
+    pub(crate) fn require_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<RoomNameRow, Stop> {
         Ok(self
-            .room_named(name)?
+            .find_room(who, name)?
             .ok_or_else(|| Refusal::NoRoom { room: name.to_owned() })?)
+    }
+
+    /// Finds the room that a request names. A direct room with a generated name does not exist for outsiders, because
+    /// the name says whose room it is. Admins and services are no outsiders, since they can read every room.
+    pub(crate) fn find_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
+        let Some(room) = self.room_named(name)? else {
+            return Ok(None);
+        };
+        let is_secret = room.kind == RoomKind::Direct
+            && !who.may_use_bus()
+            && direct::is_reserved(name)
+            && self.member(room.room, who.id, &who.name)?.is_none()
+            && self.version()? >= OPAQUE_REFUSALS;
+        Ok((!is_secret).then_some(room))
     }
 
     /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
@@ -294,6 +357,7 @@ mod tests {
             read_count: Since(0),
             delivered: Since(Seq(0)),
             receipt_rev: Since(Revision(0)),
+            is_hidden: Since(false),
         };
         let mut memory = Memory::new();
         let key = at::Member { room, user: "a" }.encode(space);

@@ -351,6 +351,8 @@ pub enum Refusal {
         refusal: Box<Refusal>,
     },
     Queue(QueueRefusal),
+    /// Too many banned or blocked accounts have had the name or the identity of a new user.
+    TooManyFormerAccounts,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -373,6 +375,8 @@ pub enum RoomAction {
     Settings,
     ListInvited,
     ListRedactions,
+    RedactInDirect,
+    RemoveReaction,
 }
 
 /// An action that only root may perform, mostly on behalf of a node. Some are also open to admins.
@@ -454,6 +458,7 @@ impl Refusal {
             | Refusal::TooMuchData { .. }
             | Refusal::LastAdmin { .. }
             | Refusal::TooManyNames { .. }
+            | Refusal::TooManyFormerAccounts
             | Refusal::IsBanned { .. }
             | Refusal::TooManyInvitations { .. }
             | Refusal::CannotBlock { .. }
@@ -672,6 +677,9 @@ impl Refusal {
                 format!("the position {position} is older than the room \"{room}\", which was created at {oldest}")
             }
             Refusal::LaterPosition { position } => format!("the position {position} is ahead of the latest change"),
+            Refusal::TooManyFormerAccounts => {
+                "too many deleted users with this name or identity were banned or blocked: use another".to_owned()
+            }
             older => format_1::text(older),
         }
     }
@@ -692,6 +700,14 @@ impl RoomAction {
             RoomAction::Edit => format!("you may edit only your own messages in the room \"{room}\""),
             RoomAction::Redact => {
                 format!("only the sender, owners and moderators may redact messages in the room \"{room}\"")
+            }
+            RoomAction::RedactInDirect => {
+                format!("you may redact only your own messages in the direct room \"{room}\"")
+            }
+            RoomAction::RemoveReaction => {
+                format!(
+                    "only owners and moderators of a public room or a group may remove others' reactions in \"{room}\""
+                )
             }
             RoomAction::MentionRoom => {
                 format!("only owners and moderators may mention everybody in the room \"{room}\"")

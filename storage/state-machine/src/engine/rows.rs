@@ -9,6 +9,7 @@ mod borrowed;
 use bincode::{Decode, Encode};
 
 pub(crate) use self::borrowed::MessageRowRef;
+use crate::accounts::grants::Grantor;
 use crate::bus::consumers::Requeued;
 use crate::bus::locks::{Break, Sharers};
 use crate::bus::ttl::Ttl;
@@ -78,6 +79,8 @@ pub(crate) struct UserRow {
     pub(crate) rev: Revision,
     pub(crate) role: Since<4, UserRole>,
     pub(crate) avatar: Since<4, Option<String>>,
+    /// True while the leader deletes the user in steps. The user can no longer act.
+    pub(crate) is_deleting: Since<5, bool>,
 }
 
 impl UserRow {
@@ -103,6 +106,8 @@ pub(crate) struct UserNameRow {
     pub(crate) role: Since<4, UserRole>,
     /// True if this is a former name. `UserRow` has the current one.
     pub(crate) former: Since<4, bool>,
+    /// A copy of the field in `UserRow`.
+    pub(crate) is_deleting: Since<5, bool>,
 }
 
 /// An entry in the index of a user's former names.
@@ -167,6 +172,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) has_bans: Since<4, bool>,
     /// A copy of the field in `RoomRow`.
     pub(crate) join: Since<4, Option<Join>>,
+    /// True if a member has hidden this direct room since its last message.
+    pub(crate) has_hidden: Since<5, bool>,
 }
 
 impl RoomNameRow {
@@ -242,6 +249,8 @@ pub(crate) struct MemberRow {
     pub(crate) delivered: Since<4, Seq>,
     /// The revision of the member's last explicit receipt.
     pub(crate) receipt_rev: Since<4, Revision>,
+    /// Whether the member has hidden this direct room from their lists and their feed.
+    pub(crate) is_hidden: Since<5, bool>,
 }
 
 impl MemberRow {
@@ -259,6 +268,20 @@ impl MemberRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UserRoomRow {
     pub(crate) room: RoomId,
+    /// A copy of the field in `MemberRow`.
+    pub(crate) is_hidden: Since<5, bool>,
+}
+
+impl UserRoomRow {
+    pub(crate) fn new(room: RoomId) -> Self {
+        let is_hidden = Since(false);
+        Self { room, is_hidden }
+    }
+
+    /// Decodes the row and returns its room, unless the user has hidden it.
+    pub(crate) fn listed_room(bytes: &[u8]) -> Result<Option<RoomId>, DecodeError> {
+        Self::from_bytes(bytes).map(|row| (!row.is_hidden.0).then_some(row.room))
+    }
 }
 
 /// A message. Its current content is stored only here. A later version is planned to add a salted digest of the content
@@ -490,6 +513,7 @@ pub(crate) struct SessionRow {
     pub(crate) created_at_ms: u64,
     /// The expiry time, on the replicated clock.
     pub(crate) expires_ms: u64,
+    pub(crate) grantor: Grantor,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

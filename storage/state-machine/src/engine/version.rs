@@ -11,7 +11,7 @@
 //! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
-//! | 5 | an index of the journal by kind of change; an index of mentions by thread |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its [`CommandProperties`];
@@ -31,6 +31,7 @@ use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::rows::{JournalStartRow, StoredResult, VersionRow};
 use crate::engine::view::View;
 use crate::feeds::changes;
+use crate::moderation::former_accounts;
 
 /// The oldest cluster version that this build can be part of.
 pub const VERSION_MIN: u32 = 1;
@@ -105,6 +106,23 @@ pub(crate) const KIND_INDEX: u32 = 5;
 /// From this version on, mentions in thread replies have an index by thread.
 pub(crate) const THREAD_MENTIONS: u32 = 5;
 
+/// From this version on, a refusal tells a non-member nothing about the inside of a room.
+pub(crate) const OPAQUE_REFUSALS: u32 = 5;
+
+/// From this version on, a member may hide a direct room and may not redact the other's messages. A blocked member may
+/// change nothing in it.
+pub(crate) const DIRECT_ROOM_RIGHTS: u32 = 5;
+
+/// From this version on, moderators may remove reactions.
+pub(crate) const REACTION_REMOVAL: u32 = 5;
+
+/// From this version on, deleting a user passes their rooms on and may take several steps. The sessions that an admin
+/// opened for others end with the admin's role.
+pub(crate) const STEPWISE_DELETION: u32 = 5;
+
+/// From this version on, bans and blocks outlive the account.
+pub(crate) const FORMER_ACCOUNTS: u32 = 5;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Returns the cluster version that an envelope needs. A node checks it before proposing, because an older build could
@@ -128,7 +146,7 @@ pub struct RaiseVersion {
 impl Rules for RaiseVersion {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: VERSION_FIRST,
-        long: false,
+        long: true,
         frees_space: false,
     };
 
@@ -153,6 +171,9 @@ impl Rules for RaiseVersion {
         }
         if version < KIND_INDEX && to >= KIND_INDEX {
             changes::index::begin(context);
+        }
+        if version < FORMER_ACCOUNTS && to >= FORMER_ACCOUNTS {
+            former_accounts::mark_existing_bans(context)?;
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

@@ -126,7 +126,12 @@ impl ChangeSelector {
 
     /// Builds a filter by resolving the room name to an id. A later room with the same name will not match.
     pub(crate) fn filter<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Filter, Stop> {
-        let room = self.room.as_ref().map(|name| read.require_room(name)).transpose()?;
+        let find = |name: &String| -> Result<_, Stop> {
+            Ok(read
+                .room_named(name)?
+                .ok_or_else(|| Refusal::NoRoom { room: name.clone() })?)
+        };
+        let room = self.room.as_ref().map(find).transpose()?;
         Ok(Filter {
             room: room.map(|found| found.room),
             wanted: self,

@@ -25,14 +25,15 @@ pub struct Summary {
     pub unread: Unread,
 }
 
-/// Returns the room's summary for a user. `None` if the user is not a member or the room does not exist.
+/// Returns the room's summary for a user. `None` if the user is not a member or has hidden the room, or if the room
+/// does not exist.
 pub(crate) fn summary<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     user: UserId,
     name: &str,
 ) -> Result<Option<Summary>, Fatal> {
-    let (Some(row), Some(member)) = (read.row(at::Room { room })?, read.member(room, user, name)?) else {
+    let (Some(row), Some(member)) = (read.row(at::Room { room })?, read.following_member(room, user, name)?) else {
         return Ok(None);
     };
     let tail = read.tail(room)?;
@@ -108,7 +109,7 @@ impl TypedQuery for GetSummary {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Summary, Stop> {
         check_has_feed(read, who)?;
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         let room = || self.room.clone();
         Ok(summary(read, found.room, who.id, &who.name)?.ok_or_else(|| Refusal::NotAMember { room: room() })?)
     }
@@ -142,7 +143,7 @@ impl TypedQuery for ListMemberships {
         let mut rooms = Vec::new();
         read.view
             .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
-                rooms.push(UserRoomRow::from_bytes(value)?.room);
+                rooms.extend(UserRoomRow::listed_room(value)?);
                 Ok(())
             })?;
         Ok(Memberships { user: who.id, rooms })

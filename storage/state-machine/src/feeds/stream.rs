@@ -88,7 +88,7 @@ impl TypedQuery for GetChanges {
     /// belong to an earlier room with this name. A position ahead of this state is returned unchanged, without items.
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<RoomChanges, Stop> {
         let name = self.room.as_str();
-        let found = read.require_room(name)?;
+        let found = read.require_room(who, name)?;
         read.check_room_access(who, name, &found)?;
         let room = found.room;
         let tail = read.tail(room)?;

@@ -250,7 +250,7 @@ fn drop_before_join<V: View + ?Sized>(
         if let Recipients::Members(room) = one.to
             && !joined.contains_key(&room)
         {
-            let member = read.member(room, who.id, &who.name)?;
+            let member = read.following_member(room, who.id, &who.name)?;
             joined.insert(room, member.map(|member| member.joined_rev.0));
         }
     }
@@ -621,7 +621,7 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     self.add(&mut events, member.receipt(position_of(1), room));
                 }
                 // If the user has joined again since, the event for that join carries the unread counts.
-                if hears && member.row.joined_rev.0 <= rev {
+                if hears && !member.row.is_hidden.0 && member.row.joined_rev.0 <= rev {
                     let unread = member.unread(self.read, position_of(2), room)?;
                     self.add(&mut events, unread);
                 }

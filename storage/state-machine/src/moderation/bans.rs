@@ -20,7 +20,8 @@ use crate::entity::{Role, RoomKind};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
-use crate::ids::{Revision, UserId};
+use crate::ids::{Revision, RoomId, UserId};
+use crate::moderation::former_accounts;
 use crate::{fields, names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -74,21 +75,20 @@ impl Rules for BanUser {
             ban,
         } = self;
         let read = context.read();
-        let found = read.require_room(&room_name)?;
+        let found = read.require_room(&context.caller, &room_name)?;
         let room = found.room;
         let ResolvedUser { id: user, name, .. } = read.require_user(&user)?;
         let member = read.member(room, user, &name)?;
-        let key = at::Ban { room, user };
-        let now = read.row(key)?;
+        let now = bans_of(&read, room, user)?;
         RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_ban(member.map(|member| member.role))?;
-        if ban.is_none() && now.is_none() {
+        if ban.is_none() && now.is_empty() {
             return Err(Refusal::NotBanned {
                 user: name,
                 room: room_name,
             }
             .into());
         }
-        context.check_conditions(now.as_ref().map(|ban| ban.rev))?;
+        context.check_conditions(now.first().map(|(_, ban)| ban.rev))?;
         if ban
             .as_ref()
             .and_then(|ban| ban.until_ms)
@@ -100,25 +100,26 @@ impl Rules for BanUser {
             return Err(Refusal::FixedMembers { room: room_name }.into());
         }
         let is_banned = ban.is_some();
-        match ban {
-            None => context.delete(key),
-            Some(NewBan { until_ms, reason }) => {
-                let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
-                let row = BanRow {
-                    by: context.caller.name.clone(),
-                    reason,
-                    at_ms: context.wall_ms,
-                    until_ms,
-                    expires_ms: left_ms.map(|left| context.now_ms().saturating_add(left)),
-                    rev: context.rev,
-                };
-                context.put(key, &row);
-                if !found.has_bans.0 {
-                    let has_bans = Since(true);
-                    context.put(at::RoomName { name: &room_name }, &RoomNameRow { has_bans, ..found });
-                }
-                invitations::delete(context, (room, &room_name), user)?;
+        for (key, _) in now {
+            context.delete(key);
+        }
+        if let Some(NewBan { until_ms, reason }) = ban {
+            let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
+            let row = BanRow {
+                by: context.caller.name.clone(),
+                reason,
+                at_ms: context.wall_ms,
+                until_ms,
+                expires_ms: left_ms.map(|left| context.now_ms().saturating_add(left)),
+                rev: context.rev,
+            };
+            context.put(at::Ban { room, user }, &row);
+            former_accounts::mark_banned(context, user);
+            if !found.has_bans.0 {
+                let has_bans = Since(true);
+                context.put(at::RoomName { name: &room_name }, &RoomNameRow { has_bans, ..found });
             }
+            invitations::delete(context, (room, &room_name), user)?;
         }
         if member.is_some() && is_banned {
             members::end_membership(context, room, &room_name, &name, false)?;
@@ -142,17 +143,28 @@ pub(crate) fn check<V: View + ?Sized>(
     if !room.has_bans.0 || who.is_admin() {
         return Ok(());
     }
-    match read.row(at::Ban {
-        room: room.room,
-        user: who.id,
-    })? {
-        Some(ban) if ban.expires_ms.is_none_or(|at| at > who.now_ms) => Err(Refusal::Banned {
-            room: name.to_owned(),
-            reason: ban.reason,
+    let mut bans = bans_of(read, room.room, who.id)?.into_iter();
+    match bans.find(|(_, ban)| ban.expires_ms.is_none_or(|at| at > who.now_ms)) {
+        Some((_, BanRow { reason, .. })) => {
+            let room = name.to_owned();
+            Err(Refusal::Banned { room, reason }.into())
         }
-        .into()),
-        _ => Ok(()),
+        None => Ok(()),
     }
+}
+
+/// Returns the room's bans of the user and of the user's earlier accounts, including those that have expired.
+fn bans_of<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+) -> Result<Vec<(at::Ban, BanRow)>, Fatal> {
+    let mut bans = Vec::new();
+    for user in [user].into_iter().chain(former_accounts::predecessors(read, user)?) {
+        let key = at::Ban { room, user };
+        bans.extend(read.row(key)?.map(|row| (key, row)));
+    }
+    Ok(bans)
 }
 
 /// Refuses to add or invite `user` if they are banned from the room.
@@ -207,17 +219,17 @@ impl TypedQuery for ListBans {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         let room = found.room;
         RoomAccess::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member))?;
         let after = self.after.map(|user| at::Ban { room, user }.encode(read.space));
         let ban = |key: &[u8], value: &[u8]| {
             let (id, row) = (at::Ban::decode(key)?.user, BanRow::from_bytes(value)?);
             let is_over = row.expires_ms.is_some_and(|at| at <= who.now_ms);
-            let user = read.row(at::User { user: id })?.filter(|_| !is_over);
+            let user = former_accounts::listed_name(read, id)?.filter(|_| !is_over);
             Ok::<_, Fatal>(user.map(|user| Ban {
                 id,
-                user: user.name,
+                user,
                 by: row.by,
                 reason: row.reason,
                 at_ms: row.at_ms,

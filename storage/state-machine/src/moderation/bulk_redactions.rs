@@ -1,4 +1,4 @@
-//! Bulk redaction of all messages that one user has sent to a room.
+//! Bulk redaction of all messages that one user has sent to a room. It also removes that user's reactions.
 //!
 //! There may be many messages, so the request is stored as a task, and the leader redacts them one by one
 //! ([`crate::RedactMessage`]). A new leader continues where the previous one stopped.
@@ -6,6 +6,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::history::visit_messages;
+use crate::chat::reactions::{RemoveReaction, keys_of};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -13,7 +14,7 @@ use crate::engine::read::Reader;
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
-use crate::engine::version::MODERATION;
+use crate::engine::version::{MODERATION, REACTION_REMOVAL};
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
@@ -75,7 +76,7 @@ impl Rules for RedactAllOf {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let read = context.read();
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(&context.caller, &self.room)?;
         let room = found.room;
         let sender = match self.sender {
             Sender::Id(id) => Ok(id),
@@ -140,11 +141,14 @@ pub struct RedactionStep {
     pub room_name: String,
     /// The messages to redact.
     pub messages: Vec<Seq>,
+    /// The commands that remove the sender's reactions from the other messages.
+    pub reactions: Vec<RemoveReaction>,
     /// The seq at which to continue after this step.
     pub next: Seq,
 }
 
-/// Returns the next step of an unfinished bulk redaction, if there is one. Checks at most `messages` messages.
+/// Returns the next step of an unfinished bulk redaction, if there is one. Checks at most `messages` messages, and
+/// stops early once it has found as many reactions.
 pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Option<RedactionStep>, Fatal> {
     let read = Reader { view, space };
     let range = KeyGroup::all::<at::Purging>().range(space);
@@ -160,12 +164,26 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
             began,
             room_name: String::new(),
             messages: Vec::new(),
+            reactions: Vec::new(),
             next: Seq(u64::MAX),
         }));
     };
     let next = purge.next.max(read.tail(room)?.first_seq);
     let mut found = Vec::new();
-    let end = Seq(next.0.saturating_add(messages as u64)).min(purge.end);
+    let mut end = Seq(next.0.saturating_add(messages as u64)).min(purge.end);
+    let mut reactions = Vec::new();
+    if read.version()? >= REACTION_REMOVAL && next < end {
+        let (key, user) = (|seq| at::Reactions { room, seq }.encode(space), purge.sender);
+        for (counts_key, _) in view.scan(&key(next), &key(end), false, messages)? {
+            let seq = at::Reactions::decode(&counts_key)?.seq;
+            if reactions.len() >= messages {
+                end = seq;
+                break;
+            }
+            let remove = |key| RemoveReaction::new(row.name.clone(), seq, key, Sender::Id(user));
+            reactions.extend(keys_of(&read, at::Reacted { room, seq, user })?.into_iter().map(remove));
+        }
+    }
     let count = end.0.saturating_sub(next.0) as usize;
     visit_messages(view, space, room, next, count, &mut |seq, message| {
         if message.sender == purge.sender && message.redacted_at_ms.is_none() {
@@ -178,6 +196,7 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
         began,
         room_name: row.name,
         messages: found,
+        reactions,
         next: end.max(next),
     }))
 }
@@ -262,7 +281,7 @@ impl TypedQuery for ListRedactions {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Redactions>, Stop> {
-        let found = read.require_room(&self.room)?;
+        let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let moderates = RoomAccess::of(read, who, &self.room, &found)?
             .check_redact(false)

@@ -3,11 +3,12 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
+use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::rows::{MessageRow, Row};
 use crate::engine::version::MODERATION;
 use crate::engine::view::View;
 use crate::entity::Message;
@@ -24,6 +25,8 @@ pub struct ReportRow {
     by: String,
     reason: String,
     at_ms: u64,
+    /// The message as it was when it was reported, so that its sender cannot destroy the evidence.
+    copy: Since<5, Option<MessageRow>>,
 }
 
 /// Records that a user has reported a message, so that their further reports of it are ignored.
@@ -57,8 +60,8 @@ impl Rules for ReportMessage {
             reason,
         } = self;
         let read = context.read();
-        let found = read.require_room(&room_name)?;
-        let message = read.require_message(&found, &room_name, seq)?;
+        let found = read.require_room(&context.caller, &room_name)?;
+        let message = read.require_message(&context.caller, &found, &room_name, seq)?;
         read.check_room_access(&context.caller, &room_name, &found)?;
         context.check_conditions(Some(message.rev))?;
         let (room, user) = (found.room, context.caller.id);
@@ -71,6 +74,7 @@ impl Rules for ReportMessage {
                 by: context.caller.name.clone(),
                 reason,
                 at_ms: context.wall_ms,
+                copy: context.since(Some(message)),
             };
             let rev = context.rev;
             context.put(key, &ReportedRow {});
@@ -130,6 +134,8 @@ pub struct Report {
     pub at_ms: u64,
     /// `None` if the message no longer exists.
     pub message: Option<Message>,
+    /// The message as it was when it was reported. `None` for a report from before cluster version 5.
+    pub copy: Option<Message>,
 }
 
 impl TypedQuery for ListReports {
@@ -156,11 +162,13 @@ impl TypedQuery for ListReports {
                 by,
                 reason,
                 at_ms,
+                copy,
             } = ReportRow::from_bytes(value)?;
             let message = read.row(at::Message { room, seq })?;
             Ok::<_, Fatal>(Some(Report {
                 report: at::Report::decode(key)?.rev,
                 message: message.map(|row| row.entity(room_name.clone(), seq)),
+                copy: copy.0.map(|row| row.entity(room_name.clone(), seq)),
                 room: room_name,
                 seq,
                 by,

@@ -5,6 +5,7 @@
 
 mod bounds;
 mod bus;
+mod cleanup_steps;
 mod consumers;
 mod costs;
 mod files;

@@ -47,11 +47,15 @@ scripts! {
     client_ids
     conditions
     consumers
+    deletion
+    direct_rooms
     edits
     elections
     expiry
     feed_of_changes
     files
+    former_accounts
+    grants
     history
     hooks
     idempotency
@@ -66,8 +70,10 @@ scripts! {
     news
     notifications
     other_sessions
+    outsiders
     passwords
     pins
+    reaction_removal
     reactions
     receipts
     records

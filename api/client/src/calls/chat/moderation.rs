@@ -146,6 +146,9 @@ pub struct Report {
     /// The message in its current state. Absent if it no longer exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Message>,
+    /// The message as it was when it was reported. Absent for reports from before cluster version 5.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub copy: Option<Message>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -8,7 +8,7 @@ use super::messages::history_path;
 use crate::calls::list;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
+use crate::path::{path, with_query};
 use crate::reading::{Level, PageFrom};
 use crate::wire::Message;
 use crate::wire::schema::{self, NAME_PATTERN};
@@ -36,6 +36,9 @@ pub struct Reaction {
 pub struct Reactor {
     #[schemars(with = "schema::Name")]
     pub user: String,
+    /// The user's id. Absent in the responses of older nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user_id: Option<u64>,
     pub keys: Vec<String>,
 }
 
@@ -92,6 +95,20 @@ impl Client {
     pub async fn unreact(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
         self.write_no_content(Method::DELETE, path).await
+    }
+
+    /// Removes another user's reaction. For owners and moderators.
+    pub async fn remove_reaction(&self, room: &str, seq: u64, key: &str, user: &str) -> Result<(), Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
+        self.write_no_content(Method::DELETE, with_query(path, &[("user", Some(user.to_owned()))]))
+            .await
+    }
+
+    /// Like [`Client::remove_reaction`], but takes the user's id, which also works for a deleted user.
+    pub async fn remove_reaction_by_id(&self, room: &str, seq: u64, key: &str, user_id: u64) -> Result<(), Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
+        self.write_no_content(Method::DELETE, format!("{path}?user_id={user_id}"))
+            .await
     }
 
     /// Like [`Client::history`], but includes the reactions to each message.

@@ -220,9 +220,11 @@ export class Room extends Store {
     await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
   }
 
-  async unreact(seq: number, key: string): Promise<void> {
+  /** Removes the caller's reaction. Owners and moderators can name another `user`. */
+  async unreact(seq: number, key: string, user?: string): Promise<void> {
     const path = { room: this.name, seq, key };
-    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
+    const query = user === undefined ? {} : { user };
+    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path, query });
   }
 
   async pin(seq: number): Promise<void> {
@@ -253,6 +255,7 @@ export class Room extends Store {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
 
+  /** Leaves the room. A direct room is only hidden, until its next message. */
   async leave(): Promise<void> {
     const path = { room: this.name, user: this.#context.me().user };
     await this.#context.quorate.delete("/v1/rooms/{room}/members/{user}", { path });

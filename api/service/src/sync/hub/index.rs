@@ -361,7 +361,11 @@ impl Index {
             Touched::RoomDeleted { room } => {
                 self.rooms.remove(&room);
             }
-            Touched::Joined { room, user } => self.join(room, user),
+            Touched::Joined { room, user } => {
+                // A direct room that is shown again has no other change in this revision.
+                self.rooms.entry(room).and_modify(|activity| activity.change = rev);
+                self.join(room, user);
+            }
             Touched::Left { room, user } => self.leave(room, user),
             // The user may have been deleted, so their listeners must authenticate again.
             Touched::User { user } => self.remove_user(user),

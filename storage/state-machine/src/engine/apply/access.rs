@@ -13,11 +13,16 @@
 //! | edit a message | their own | their own | their own | their own, in a public room |
 //! | mention the whole room | yes | yes | no | no |
 //! | redact a message | yes | yes | their own | their own, in a public room |
+//!
+//! In a direct room, each member may redact only their own messages. A member whom the other has blocked may change
+//! nothing, but may still hide the room.
 
+use crate::accounts::blocks;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::{Refusal, RoomAction};
 use crate::engine::rejection::Stop;
 use crate::engine::rows::RoomNameRow;
+use crate::engine::version::DIRECT_ROOM_RIGHTS;
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
 use crate::moderation::bans;
@@ -30,6 +35,10 @@ pub(crate) struct RoomAccess<'a> {
     role: Option<Role>,
     /// Whether any user may join without an invitation.
     is_open: bool,
+    /// Whether the caller has no rights over what others have written, whatever their role.
+    is_peer: bool,
+    /// The other member of a direct room, if that member has blocked the caller.
+    blocked_by: Option<String>,
 }
 
 impl<'a> RoomAccess<'a> {
@@ -40,10 +49,19 @@ impl<'a> RoomAccess<'a> {
         room: &RoomNameRow,
     ) -> Result<Self, Stop> {
         bans::check(read, who, name, room)?;
+        let role = read.role(who, room.room)?;
+        let is_peer =
+            room.kind == RoomKind::Direct && role.is_some() && !who.is_admin() && read.version()? >= DIRECT_ROOM_RIGHTS;
         Ok(Self {
             name,
             kind: room.kind,
-            role: read.role(who, room.room)?,
+            role,
+            is_peer,
+            blocked_by: if is_peer {
+                blocks::blocker_in(read, who, room)?
+            } else {
+                None
+            },
             is_open: room.is_open(),
         })
     }
@@ -69,9 +87,13 @@ impl<'a> RoomAccess<'a> {
         wanted: Role,
         is_invited: bool,
     ) -> Result<(), Stop> {
+        // Setting one's own role to what it is changes nothing, so even a blocked member may do it.
+        if is_self && now == Some(wanted) {
+            return Ok(());
+        }
         let allowed = match (self.role, now) {
             (Some(Role::Owner), _) => true,
-            // Members may lower their own role, or set the role that they already have.
+            // Members may lower their own role.
             (Some(_), Some(now)) if is_self => wanted.rank() <= now.rank(),
             (Some(Role::Moderator), None | Some(Role::Member)) => wanted == Role::Member,
             (None, None) if is_self => (self.is_open || is_invited) && wanted == Role::Member,
@@ -83,8 +105,8 @@ impl<'a> RoomAccess<'a> {
     /// Checks that the caller may remove a member whose role is `now`.
     pub(crate) fn check_remove(&self, is_self: bool, now: Role) -> Result<(), Stop> {
         let allowed = match self.role {
+            Some(_) if is_self => return Ok(()),
             Some(Role::Owner) => true,
-            Some(_) if is_self => true,
             Some(Role::Moderator) => now == Role::Member,
             _ => false,
         };
@@ -105,10 +127,21 @@ impl<'a> RoomAccess<'a> {
 
     /// Checks that the caller may redact a message. `own` is true if the caller is the sender.
     pub(crate) fn check_redact(&self, own: bool) -> Result<(), Stop> {
-        self.check(
-            self.is_moderator() || (own && self.can_read_and_write()),
-            RoomAction::Redact,
-        )
+        let action = if self.is_peer {
+            RoomAction::RedactInDirect
+        } else {
+            RoomAction::Redact
+        };
+        self.check(self.may_remove(own), action)
+    }
+
+    /// Checks that the caller may remove a reaction. `own` is true if it is the caller's.
+    pub(crate) fn check_remove_reaction(&self, own: bool) -> Result<(), Stop> {
+        self.check(self.may_remove(own), RoomAction::RemoveReaction)
+    }
+
+    fn may_remove(&self, own: bool) -> bool {
+        (self.is_moderator() && !self.is_peer) || (own && self.can_read_and_write())
     }
 
     pub(crate) fn check_list_invited(&self) -> Result<(), Stop> {
@@ -132,7 +165,9 @@ impl<'a> RoomAccess<'a> {
     /// Refuses unless `allowed`. A non-member of a private room gets `NotAMember`, and other callers get `NotAllowed`.
     fn check(&self, allowed: bool, rule: RoomAction) -> Result<(), Stop> {
         let room = || self.name.to_owned();
-        if allowed {
+        if let Some(user) = &self.blocked_by {
+            Err(Refusal::Blocked { user: user.clone() }.into())
+        } else if allowed {
             Ok(())
         } else if self.role.is_none() && self.kind != RoomKind::Public {
             Err(Refusal::NotAMember { room: room() }.into())

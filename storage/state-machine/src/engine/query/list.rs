@@ -52,21 +52,23 @@ pub(crate) fn list<V: View + ?Sized, T, C>(
         start = start.max(successor(&key));
     }
     let mut items: Vec<T> = Vec::new();
+    let mut wanted = limit + 1;
     loop {
-        let wanted = limit + 1 - items.len();
         let pairs: Vec<Pair> = read.view.scan(&start, &end, false, wanted)?;
         for (key, value) in &pairs {
             items.extend(item(key, value)?);
-        }
-        if items.len() > limit {
-            items.truncate(limit);
-            let next = items.last().map(cursor);
-            return Ok(ListPage { items, next });
+            if items.len() > limit {
+                items.truncate(limit);
+                let next = items.last().map(cursor);
+                return Ok(ListPage { items, next });
+            }
         }
         match pairs.last() {
             // The scan returned as many rows as requested, but some were skipped. Scan further to fill the page.
             Some((last, _)) if pairs.len() == wanted => start = successor(last),
             _ => return Ok(ListPage { items, next: None }),
         }
+        // Read more rows each time, so that a long run of skipped rows takes few scans.
+        wanted = (2 * wanted).min(LIMIT_MAX as usize + 1);
     }
 }

@@ -86,6 +86,7 @@ fn member(muted: bool) -> MemberRow {
         read_count: Since(0),
         delivered: Since(Seq(0)),
         receipt_rev: Since(Revision(0)),
+        is_hidden: Since::default(),
     }
 }
 
@@ -205,6 +206,7 @@ fn rows() {
             rev: Revision(2),
             role: Since(UserRole::User),
             avatar: Since(None),
+            is_deleting: Since::default(),
         },
         "1101016101410101650001027b7dfc7011010002",
     );
@@ -213,6 +215,7 @@ fn rows() {
             user: UserId(3),
             role: Since(UserRole::User),
             former: Since(false),
+            is_deleting: Since::default(),
         },
         "120103",
     );
@@ -221,6 +224,7 @@ fn rows() {
             user: UserId(3),
             role: Since(UserRole::Admin),
             former: Since(false),
+            is_deleting: Since::default(),
         },
         "1204030200",
     );
@@ -247,12 +251,13 @@ fn rows() {
             created_rev: Revision(4),
             has_bans: Since(false),
             join: Since(None),
+            has_hidden: Since::default(),
         },
         "1401030204",
     );
     golden(tail(), "1501010203040506");
     golden(member(false), "16010102020304");
-    golden(UserRoomRow { room: RoomId(5) }, "170105");
+    golden(UserRoomRow::new(RoomId(5)), "170105");
     golden(
         message(Some("hi")),
         "1801fb2c0102fb2d01010701610474657874010163010401027b7d01026869010500",
@@ -843,6 +848,7 @@ fn outcomes() {
         rev: Revision(2),
         role: Since(UserRole::User),
         avatar: Since(None),
+        is_deleting: Since::default(),
     };
     let room = RoomRow {
         name: name(),
@@ -946,6 +952,7 @@ fn sessions() {
             device: Some("d".to_owned()),
             created_at_ms: 2,
             expires_ms: 3,
+            grantor: Since::default(),
         },
         "210101fb2c010101640203",
     );

@@ -77,6 +77,7 @@ actions! {
     DeleteHook = "hook.delete";
     AddIncoming = "incoming.add";
     DeleteIncoming = "incoming.delete";
+    RemoveReaction = "reaction.remove";
 }
 
 /// A detail of an audited action. Tags are never reused.
@@ -141,6 +142,10 @@ impl Field {
 pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> {
     let user = |user: &String| AuditDetail::User(user.clone());
     let room = |room: &String| AuditDetail::Room(room.clone());
+    let sender = |sender: &Sender| match sender {
+        Sender::Name(name) => user(name),
+        Sender::Id(id) => AuditDetail::UserId(*id),
+    };
     let either = |yes: bool, (one, other): (AuditAction, AuditAction)| if yes { one } else { other };
     Some(match command {
         Command::CreateUser(it) => (AuditAction::CreateUser, vec![user(&it.user)]),
@@ -220,13 +225,11 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             AuditAction::RedactMessage,
             vec![room(&it.room), AuditDetail::Message(it.seq)],
         ),
-        Command::RedactAllOf(it) => {
-            let sender = match &it.sender {
-                Sender::Name(name) => user(name),
-                Sender::Id(id) => AuditDetail::UserId(*id),
-            };
-            (AuditAction::RedactAllOf, vec![room(&it.room), sender])
-        }
+        Command::RedactAllOf(it) => (AuditAction::RedactAllOf, vec![room(&it.room), sender(&it.sender)]),
+        Command::RemoveReaction(it) => (
+            AuditAction::RemoveReaction,
+            vec![room(&it.room), AuditDetail::Message(it.seq), sender(&it.user)],
+        ),
         Command::PinMessage(it) => {
             let action = either(it.pinned, (AuditAction::PinMessage, AuditAction::UnpinMessage));
             (action, vec![room(&it.room), AuditDetail::Message(it.seq)])
@@ -295,6 +298,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::TrimRoom(_)
         | Command::SweepFiles(_)
         | Command::AdvanceRedactions(_)
+        | Command::ContinueCleanup(_)
         | Command::KeepAudit(_)
         | Command::NoteAudit(_) => return None,
     })

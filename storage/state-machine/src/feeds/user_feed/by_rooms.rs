@@ -172,7 +172,7 @@ impl Merge {
             }
             return Ok(());
         };
-        let Some(member) = read.member(room, who.id, &who.name)? else {
+        let Some(member) = read.following_member(room, who.id, &who.name)? else {
             return Ok(());
         };
         let joined = member.joined_rev.0;

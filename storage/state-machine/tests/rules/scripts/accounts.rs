@@ -1,5 +1,7 @@
 //! Script verbs for users, sessions, identities, private data and blocked users.
 
+use quorate_state_machine::accounts::cleanup::ContinueCleanup;
+use quorate_state_machine::accounts::presence::FindWatchable;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
     AllowPassword, BlockUser, Caller, CheckPasswordToken, Command, CreateSession, CreateUser, DeleteUser,
@@ -38,6 +40,7 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             })),
         }),
         "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
+        "continue-cleanup" => ContinueCleanup::default().into(),
         "sign-in" => Command::CreateSession(CreateSession {
             user: word(part),
             token: token_hash(&word(part)),
@@ -114,6 +117,10 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             let (names, ids) = (comma_list(part, "name"), Vec::new());
             let answered = world.query(caller, FindUsers { names, ids });
             show::answer(&answered, |users| users.iter().map(show::user).collect())
+        }
+        "presence" => {
+            let answered = world.query(caller, FindWatchable::new(comma_list(part, "name")));
+            show::answer(&answered, |users| users.iter().map(|user| user.user.clone()).collect())
         }
         "get-user" => {
             let answered = world.query(caller, GetUser { user: word(part) });

@@ -2,12 +2,13 @@
 
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::moderation::bulk_redactions::Sender;
 use quorate_state_machine::{
     Caller, Command, CreateRoom, DeleteRoom, EditMessage, FindRooms, GetMessage, GetRoom, GetStatus, GetThread,
     GetUnread, Invite, Join, ListInvitations, ListInvited, ListMembers, ListPins, ListReactions, ListReceipts,
     ListRevisions, ListRooms, ListThreads, Mentions, MuteRoom, NewMessage, OpenDirect, Page, PinMessage, PutMember,
-    PutReceipts, React, ReadThread, Receipt, RedactMessage, RemoveMember, RetentionPatch, Revision, Role, RoomKind,
-    SendMessages, Seq, UpdateRoom, UserId,
+    PutReceipts, React, ReadThread, Receipt, RedactMessage, RemoveMember, RemoveReaction, RetentionPatch, Revision,
+    Role, RoomKind, SendMessages, Seq, UpdateRoom, UserId,
 };
 
 use super::{comma_list, debug, limit, patch, word};
@@ -91,12 +92,15 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             room: word(part),
             seq: Seq(word(part).parse().unwrap()),
         }),
-        "react" | "unreact" => Command::React(React {
-            room: word(part),
-            seq: Seq(word(part).parse().unwrap()),
-            key: word(part),
-            there: verb == "react",
-        }),
+        "react" | "unreact" => {
+            let (room, seq, key) = (word(part), Seq(word(part).parse().unwrap()), word(part));
+            let by_id = part.number("user_id").map(|id| Sender::Id(UserId(id)));
+            let there = verb == "react";
+            match part.take("user").map(Sender::Name).or(by_id) {
+                Some(user) => RemoveReaction::new(room, seq, key, user).into(),
+                None => React { room, seq, key, there }.into(),
+            }
+        }
         "pin" | "unpin" => Command::PinMessage(PinMessage {
             room: word(part),
             seq: Seq(word(part).parse().unwrap()),

@@ -197,6 +197,9 @@ impl Runner {
             let may_take_more = matches!(
                 envelope.command,
                 Command::Transact(_)
+                    | Command::DeleteUser(_)
+                    | Command::SendMessages(_)
+                    | Command::ContinueCleanup(_)
                     | Command::Tick(_)
                     | Command::DropWaiters(_)
                     | Command::AbandonLock(_)

@@ -1,0 +1,108 @@
+//! The work that follows when a user is deleted or stops being an admin, if it is too much for one command.
+//!
+//! The command that causes the work does the first step, which is usually the only one. Otherwise it stores a task, and
+//! the leader proposes [`ContinueCleanup`] until no task is left. A new leader continues where the previous one stopped.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::{deletion, grants};
+use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::STEPWISE_DELETION;
+use crate::engine::view::View;
+use crate::ids::{Revision, SpaceId, UserId};
+use crate::limits::MEMBERSHIPS_ENDED_MAX;
+
+/// The maximum number of memberships that one of the leader's steps ends. It is small, so that other writes do not wait
+/// long behind a step.
+const ROOMS_PER_STEP_MAX: usize = 500;
+
+/// An unfinished cleanup. It ends the sessions that the user opened for others in the revisions `from..until`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct CleanupRow {
+    from: Revision,
+    until: Revision,
+}
+
+/// Does the next step of an unfinished cleanup. Root only: the leader proposes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct ContinueCleanup {}
+
+impl Rules for ContinueCleanup {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: STEPWISE_DELETION,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
+        }
+        context.check_conditions(None)?;
+        if let Some((user, task)) = next_task(context.state, context.space)? {
+            let is_deleting = context.read().user(user)?.is_deleting.0;
+            step(context, user, task, is_deleting.then_some(ROOMS_PER_STEP_MAX))?;
+        }
+        let more = is_due(context.state, context.space)?;
+        Ok(Applied::new(Swept { more }))
+    }
+}
+
+/// Returns whether any cleanup is unfinished.
+pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    Ok(next_task(view, space)?.is_some())
+}
+
+/// Does the first step of a user's deletion, and returns whether the user is gone.
+pub(super) fn after_deletion<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<bool, Stop> {
+    let (from, until) = (Revision(0), context.rev);
+    step(context, user, CleanupRow { from, until }, Some(MEMBERSHIPS_ENDED_MAX))
+}
+
+/// Does the first step for a user who is no longer an admin.
+pub(super) fn after_demotion<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Stop> {
+    let (from, until) = (Revision(0), context.rev);
+    step(context, user, CleanupRow { from, until }, None).map(drop)
+}
+
+fn next_task<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<(UserId, CleanupRow)>, Fatal> {
+    let range = KeyGroup::all::<at::Cleanup>().range(space);
+    let Some((key, value)) = view.scan(&range.start, &range.end, false, 1)?.pop() else {
+        return Ok(None);
+    };
+    Ok(Some((at::Cleanup::decode(&key)?.user, CleanupRow::from_bytes(&value)?)))
+}
+
+/// Does one step, and returns whether it was the last. `rooms_max` is `None` unless the user is being deleted.
+fn step<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    task: CleanupRow,
+    rooms_max: Option<usize>,
+) -> Result<bool, Stop> {
+    let from = grants::end_sessions(context, user, task.from..task.until)?;
+    let mut is_done = from == task.until;
+    if is_done && let Some(rooms_max) = rooms_max {
+        let row = context.read().user(user)?;
+        is_done = deletion::leave_rooms(context, user, &row.name, rooms_max)?;
+        if is_done {
+            deletion::remove_account(context, user, &row)?;
+        }
+    }
+    if !is_done {
+        context.put_invisible(at::Cleanup { user }, &CleanupRow { from, ..task });
+    } else if context.read().row(at::Cleanup { user })?.is_some() {
+        context.delete_invisible(at::Cleanup { user });
+    }
+    Ok(is_done)
+}

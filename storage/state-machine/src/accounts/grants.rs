@@ -1,0 +1,67 @@
+//! Access that an admin gives out in another user's name: sessions, password reset tokens and incoming hooks.
+//!
+//! The admin has seen the secret of each, so it works only while they are an admin. Root's grants are not tracked.
+//! Tokens and hooks are checked when they are used. Sessions are ended instead, which also closes their streams and
+//! removes their devices.
+
+use std::ops::Range;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::sessions;
+use crate::engine::apply::Context;
+use crate::engine::codec::Since;
+use crate::engine::keys::{RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::Row;
+use crate::engine::view::View;
+use crate::ids::{Revision, UserId};
+
+/// The maximum number of sessions that one command ends.
+const SESSIONS_PER_STEP_MAX: usize = 500;
+
+/// The admin who gave out a secret in another user's name, if any.
+pub(crate) type Grantor = Since<5, Option<UserId>>;
+
+/// The user for whom an admin has opened a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct GrantedSessionRow {
+    pub(super) user: UserId,
+}
+
+/// Returns the grantor to store with a secret that the caller creates in the name of `user`.
+pub(crate) fn grantor<V: View>(context: &Context<'_, V>, user: UserId) -> Grantor {
+    let caller = context.caller.id;
+    context.since((caller != UserId::ROOT && caller != user).then_some(caller))
+}
+
+/// Returns whether a secret with this grantor may still be used.
+pub(crate) fn is_valid<V: View + ?Sized>(read: &Reader<'_, V>, grantor: Grantor) -> Result<bool, Fatal> {
+    match grantor.0 {
+        Some(user) => Ok(read.row(at::Admin { user })?.is_some()),
+        None => Ok(true),
+    }
+}
+
+/// Ends a bounded number of the sessions that `admin` opened for others within `revisions`. Returns the revision at
+/// which to continue, which is the end of the range if no session is left.
+pub(super) fn end_sessions<V: View>(
+    context: &mut Context<'_, V>,
+    admin: UserId,
+    revisions: Range<Revision>,
+) -> Result<Revision, Stop> {
+    let key = |began| at::GrantedSession { admin, began }.encode(context.space);
+    let (from, until) = (key(revisions.start), key(revisions.end));
+    let rows = context.state.scan(&from, &until, false, SESSIONS_PER_STEP_MAX + 1)?;
+    for (index, (key, value)) in rows.iter().enumerate() {
+        let at::GrantedSession { began, .. } = RowKey::decode(key)?;
+        if index == SESSIONS_PER_STEP_MAX {
+            return Ok(began);
+        }
+        let GrantedSessionRow { user } = GrantedSessionRow::from_bytes(value).map_err(Fatal::from)?;
+        sessions::expire(context, user, began)?;
+    }
+    Ok(revisions.end)
+}

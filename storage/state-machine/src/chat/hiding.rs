@@ -1,0 +1,73 @@
+//! Hiding a direct room, which is how a member leaves one.
+//!
+//! The room keeps its members, and the member who hid it may still read it. It is only left out of that member's lists
+//! and feed, until a new message arrives or the member opens it again. A member who wants no more messages also blocks
+//! the sender.
+
+use crate::chat::receipts::ReadState;
+use crate::engine::apply::Context;
+use crate::engine::codec::Since;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::{MemberRow, RoomNameRow, Row, UserRoomRow};
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{self, PrivateEvent};
+
+/// Hides the room from the member `user_name`, or shows it again. To that member's feed, it is like leaving or joining.
+pub(super) fn set_hidden<V: View>(
+    context: &mut Context<'_, V>,
+    room_name: &str,
+    user_name: &str,
+    hidden: bool,
+) -> Result<(), Fatal> {
+    let found = context.read().require(at::RoomName { name: room_name })?;
+    let room = found.room;
+    let member_key = at::Member { room, user: user_name };
+    let mut member = context.read().require(member_key)?;
+    if member.is_hidden.0 == hidden {
+        return Ok(());
+    }
+    let user = member.user;
+    member.is_hidden = Since(hidden);
+    if hidden {
+        let has_hidden = Since(true);
+        context.put(at::RoomName { name: room_name }, &RoomNameRow { has_hidden, ..found });
+        let left = PrivateEvent::Left {
+            room: room_name.to_owned(),
+        };
+        private_events::record(context, user, left)?;
+        context.touch(Touched::Left { room, user });
+    } else {
+        let mut tail = context.read().tail(room)?;
+        // The read position of a member from before cluster version 4 depends on `joined_rev` being 0.
+        member.read = Since(ReadState::stored_read(&tail, &member));
+        member.joined_rev = Since(context.rev);
+        tail.feed_rev = Since(context.rev);
+        context.put(at::RoomTail { room }, &tail);
+        context.touch(Touched::Joined { room, user });
+    }
+    context.put(member_key, &member);
+    let is_hidden = member.is_hidden;
+    context.put(at::UserRoom { user, room: room_name }, &UserRoomRow { room, is_hidden });
+    Ok(())
+}
+
+/// Shows a room to both of its members again, before a new message. It ends the revision, because a feed has only the
+/// events that follow a join.
+pub(super) fn show_to_all<V: View>(
+    context: &mut Context<'_, V>,
+    room_name: &str,
+    found: RoomNameRow,
+) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::Member>(found.room).range(context.space);
+    for (key, value) in context.state.scan(&range.start, &range.end, false, 2)? {
+        if MemberRow::from_bytes(&value)?.is_hidden.0 {
+            set_hidden(context, room_name, at::Member::decode(&key)?.user, false)?;
+        }
+    }
+    let has_hidden = Since(false);
+    context.put_invisible(at::RoomName { name: room_name }, &RoomNameRow { has_hidden, ..found });
+    context.next_revision();
+    Ok(())
+}
