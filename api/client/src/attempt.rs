@@ -176,6 +176,15 @@ impl Client {
             let now = Instant::now();
             let (throttled, retry_after) = (again.throttled, again.retry_after);
             let is_full = again.problem.as_ref().is_some_and(|problem| problem.status == 507);
+            // A used quota holds on every node, so a wait beyond the deadline is a refusal and not an outage.
+            if !uncertain
+                && retry_after.is_some_and(|wait| now + wait >= deadline)
+                && let Some(problem) = again
+                    .problem
+                    .take_if(|problem| problem.cause.as_deref() == Some("quota"))
+            {
+                return Err(Error::Refused(problem));
+            }
             words.record(choice.index, again);
             if uncertain && !request.is_repeatable() {
                 self.shared.route().failed(choice.index, now, retry_after, jitter);
@@ -466,6 +475,7 @@ fn problem(status: StatusCode, body: &[u8]) -> Problem {
             "unknown"
         }
         .into(),
+        cause: None,
     })
 }
 

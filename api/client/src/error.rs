@@ -5,7 +5,8 @@ use crate::wire::Problem;
 /// The reason why a call failed. Each variant says whether a write may have been applied.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Error {
-    /// The store refused the request and applied nothing. Retrying the same request will not help.
+    /// The store refused the request and applied nothing. Retrying the same request will not help, unless a quota
+    /// was used up and its period has ended.
     #[error("{}", refusal(.0))]
     Refused(Box<Problem>),
     /// A write may or may not have been applied. It is safe to retry with the idempotency key `key`: the write is

@@ -262,6 +262,7 @@ fn expired(data: &str) -> Problem {
         request_id: String::new(),
         retryable: false,
         outcome: "not_applied".into(),
+        cause: None,
     }
 }
 

@@ -26,6 +26,9 @@ pub struct Problem {
     pub retryable: bool,
     /// Whether the request took effect: `not_applied` or `unknown`.
     pub outcome: String,
+    /// Tells apart errors with the same code. `quota` means that a quota of the policy is used up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
 }
 
 /// Deserializes an optional request field and rejects null. With `default`, an absent field becomes `None`.

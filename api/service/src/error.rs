@@ -73,6 +73,22 @@ impl From<Code> for Kind {
     }
 }
 
+/// Tells apart refusals that have the same [`Kind`] and need different reactions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cause {
+    /// A quota of the policy is used up.
+    Quota,
+}
+
+impl Cause {
+    pub fn name(self) -> &'static str {
+        match self {
+            Cause::Quota => "quota",
+        }
+    }
+}
+
 /// A refusal, a failure or a redirect. Large details are boxed, because errors are the rare case.
 #[derive(Debug, Clone)]
 pub struct Error {
@@ -84,6 +100,7 @@ pub struct Error {
     pub redirect: Option<Box<str>>,
     /// The seconds to wait before a retry, if the limit that was reached determines them.
     pub retry_after_s: Option<u64>,
+    pub cause: Option<Cause>,
     /// Whether the client's connection should be closed.
     pub closes_connection: bool,
     /// The position at which the state machine refused the request.
@@ -106,6 +123,7 @@ impl Error {
             outcome_unknown: kind == Kind::CommitUnknown,
             redirect: None,
             retry_after_s: None,
+            cause: None,
             closes_connection: false,
             position: None,
             replayed: false,
@@ -130,7 +148,12 @@ impl Error {
     }
 
     pub fn refused(rejection: Rejection) -> Self {
-        Self::new(Kind::Refused(rejection.code), rejection.detail)
+        let wait_s = rejection.quota_wait_s.0;
+        Self {
+            retry_after_s: wait_s,
+            cause: wait_s.map(|_| Cause::Quota),
+            ..Self::new(Kind::Refused(rejection.code), rejection.detail)
+        }
     }
 
     /// Creates an internal error. `outcome_unknown` says whether a write may already have been applied.

@@ -103,6 +103,9 @@ pub(crate) struct UserPatch {
     #[serde(deserialize_with = "nullable")]
     #[schemars(with = "Option<schema::Avatar>")]
     pub(crate) avatar: Option<Option<String>>,
+    /// Whether the policy's rights of guests apply to the user.
+    #[serde(deserialize_with = "nullable")]
+    pub(crate) guest: Option<Option<bool>>,
 }
 
 /// A merge patch (RFC 7396) for a room.
@@ -137,7 +140,7 @@ pub(crate) struct RetentionPatch {
 }
 
 /// Distinguishes null (`Some(None)`) from an absent field (`None`, through `default`).
-fn nullable<'de, D, T>(deserializer: D) -> Result<Option<Option<T>>, D::Error>
+pub(crate) fn nullable<'de, D, T>(deserializer: D) -> Result<Option<Option<T>>, D::Error>
 where
     D: Deserializer<'de>,
     T: Deserialize<'de>,
@@ -234,6 +237,7 @@ mod tests {
             role,
             user,
             avatar,
+            guest: _,
         } = parse(br#"{"display_name":"A","email":null}"#).unwrap();
         assert_eq!(patch(display_name), Patch::Set("A".to_owned()));
         assert_eq!(patch(email), Patch::Remove);

@@ -6,7 +6,7 @@ use http::StatusCode;
 use http::header::{self, HeaderName, HeaderValue};
 use quorate_client::wire::socket::SocketProblem;
 use quorate_client::wire::{LockHolder, QueuedWaiter};
-use quorate_service::error::{Error, Kind};
+use quorate_service::error::{Cause, Error, Kind};
 use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Code, Position, Rejection};
 use serde_json::value::RawValue;
@@ -116,6 +116,7 @@ pub(crate) struct Problem {
     /// Whether this is a 307 redirect, which has a `Location` header and no body.
     redirect: bool,
     outcome_unknown: bool,
+    cause: Option<Cause>,
     headers: Vec<(HeaderName, HeaderValue)>,
     /// For 410, the oldest position from which this node can resume.
     oldest: Option<String>,
@@ -147,8 +148,9 @@ impl From<Error> for Problem {
     fn from(error: Error) -> Self {
         let status = error.kind.status();
         let mut headers = Vec::new();
-        if matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE) {
-            headers.push((header::RETRY_AFTER, HeaderValue::from(RETRY_AFTER_S)));
+        let is_temporary = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE);
+        if let Some(seconds) = error.retry_after_s.or(is_temporary.then_some(RETRY_AFTER_S)) {
+            headers.push((header::RETRY_AFTER, HeaderValue::from(seconds)));
         }
         if status == StatusCode::UNAUTHORIZED {
             headers.push((header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer")));
@@ -161,9 +163,6 @@ impl From<Error> for Problem {
                 );
             };
             headers.push((header::LOCATION, location));
-        }
-        if let Some(seconds) = error.retry_after_s {
-            headers.push((header::RETRY_AFTER, HeaderValue::from(seconds)));
         }
         if error.closes_connection {
             headers.push((header::CONNECTION, HeaderValue::from_static("close")));
@@ -179,6 +178,7 @@ impl From<Error> for Problem {
             detail: error.detail,
             redirect: error.redirect.is_some(),
             outcome_unknown: error.outcome_unknown,
+            cause: error.cause,
             headers,
             oldest: error.oldest.map(|oldest| oldest.to_string()),
             held: None,
@@ -216,7 +216,7 @@ impl Problem {
     }
 
     pub(crate) fn refused(rejection: Rejection) -> Self {
-        Self::new(Kind::Refused(rejection.code), rejection.detail)
+        Error::refused(rejection).into()
     }
 
     pub(crate) fn with_header(mut self, name: HeaderName, value: HeaderValue) -> Self {
@@ -305,6 +305,7 @@ impl Problem {
             request_id: request_id.to_owned(),
             retryable,
             outcome: if self.outcome_unknown { "unknown" } else { "not_applied" }.to_owned(),
+            cause: self.cause.map(|cause| cause.name().to_owned()),
         }
     }
 

@@ -52,6 +52,7 @@ pub(crate) fn user(user: User) -> Object {
         .field("rev", &user.rev.0)
         .field("role", &user_role(user.role.0))
         .optional("avatar", user.avatar.0)
+        .optional("guest", user.guest.0.then_some(true))
 }
 
 pub(crate) fn user_role(role: UserRole) -> wire::UserRole {

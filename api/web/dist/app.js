@@ -451,6 +451,8 @@ var QuorateError = class extends Error {
   retryable;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   outcome;
+  /** Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+  cause;
   constructor(problem) {
     super(problem.detail === "" ? problem.title : problem.detail);
     this.code = problem.code ?? "unreachable";
@@ -459,6 +461,7 @@ var QuorateError = class extends Error {
     this.requestId = problem.request_id ?? "";
     this.retryable = problem.retryable ?? true;
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
+    this.cause = problem.cause ?? void 0;
   }
 };
 function hasCode(error, code) {
@@ -787,6 +790,16 @@ var People = class {
       }
     }
     this.#changed();
+  }
+  /** Forgets which users were not found. The policy may have hidden them until they shared a room with the user. */
+  forgetMissing() {
+    const missing = [...this.#profiles.values()].filter(({ user, isStale }) => user === void 0 && !isStale);
+    for (const profile of missing) {
+      profile.isStale = true;
+    }
+    if (missing.length > 0) {
+      this.#changed();
+    }
   }
   applyPresence(presence) {
     this.#presence.set(presence.user, presence);
@@ -1178,7 +1191,7 @@ var Transport = class {
       if (pauseMs >= leftMs) {
         throw new QuorateError({
           ...last,
-          detail: `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
+          detail: last.cause === "quota" ? last.detail : `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
           outcome: uncertain ? "unknown" : "not_applied"
         });
       }
@@ -3089,6 +3102,9 @@ var Chat = class extends Store {
     }
   }
   #applyEvent(event) {
+    if (event.event === "member") {
+      this.#people.forgetMissing();
+    }
     switch (event.event) {
       case "invitation":
         this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);
@@ -3464,6 +3480,7 @@ var en4 = {
   // Connection status and errors
   unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
   reachable: "Connected again.",
+  quotaUsed: "You have reached your limit for that. Try again later.",
   errors: {
     unreachable: "No server answers.",
     rate_limited: "That was too fast. Wait a moment.",
@@ -3636,6 +3653,7 @@ var zh4 = {
   ],
   unreachable: "目前没有服务器响应。你写的消息会在恢复连接后发送。",
   reachable: "已恢复连接。",
+  quotaUsed: "你已达到此操作的限额，请稍后再试。",
   errors: {
     unreachable: "没有服务器响应。",
     rate_limited: "操作太快，请稍候。",
@@ -3719,7 +3737,7 @@ var chat = new Chat({
 });
 function errorText(error) {
   if (error instanceof QuorateError) {
-    return t3.errors[error.code] ?? t3.failed(error.detail);
+    return error.cause === "quota" ? t3.quotaUsed : t3.errors[error.code] ?? t3.failed(error.detail);
   }
   return t3.failed(String(error));
 }
@@ -6408,7 +6426,12 @@ async function find(text, signal) {
   let cursor;
   for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {
     const query = { public: "true", limit: 100, cursor, ...text === "" ? {} : { q: text } };
-    const response = await chat.quorate.get("/v1/rooms", { query, signal });
+    const response = await chat.quorate.get("/v1/rooms", { query, signal }).catch((error) => {
+      if (error instanceof QuorateError && error.code === "forbidden") {
+        return { rooms: [], next_cursor: void 0 };
+      }
+      throw error;
+    });
     rooms.push(...response.rooms.filter(({ room }) => !chat.room(room)));
     cursor = response.next_cursor;
     if (cursor === void 0) {

@@ -13,6 +13,8 @@ var QuorateError = class extends Error {
   retryable;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   outcome;
+  /** Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+  cause;
   constructor(problem) {
     super(problem.detail === "" ? problem.title : problem.detail);
     this.code = problem.code ?? "unreachable";
@@ -21,6 +23,7 @@ var QuorateError = class extends Error {
     this.requestId = problem.request_id ?? "";
     this.retryable = problem.retryable ?? true;
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
+    this.cause = problem.cause ?? void 0;
   }
 };
 function hasCode(error, code) {
@@ -349,6 +352,16 @@ var People = class {
       }
     }
     this.#changed();
+  }
+  /** Forgets which users were not found. The policy may have hidden them until they shared a room with the user. */
+  forgetMissing() {
+    const missing = [...this.#profiles.values()].filter(({ user, isStale }) => user === void 0 && !isStale);
+    for (const profile of missing) {
+      profile.isStale = true;
+    }
+    if (missing.length > 0) {
+      this.#changed();
+    }
   }
   applyPresence(presence) {
     this.#presence.set(presence.user, presence);
@@ -740,7 +753,7 @@ var Transport = class {
       if (pauseMs >= leftMs) {
         throw new QuorateError({
           ...last,
-          detail: `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
+          detail: last.cause === "quota" ? last.detail : `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
           outcome: uncertain ? "unknown" : "not_applied"
         });
       }
@@ -2651,6 +2664,9 @@ var Chat = class extends Store {
     }
   }
   #applyEvent(event) {
+    if (event.event === "member") {
+      this.#people.forgetMissing();
+    }
     switch (event.event) {
       case "invitation":
         this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);

@@ -30,7 +30,7 @@ export const chat = new Chat({
 /** Returns an error message, translated if there is a text for the error's code. */
 export function errorText(error: unknown): string {
   if (error instanceof QuorateError) {
-    return t.errors[error.code] ?? t.failed(error.detail);
+    return error.cause === "quota" ? t.quotaUsed : (t.errors[error.code] ?? t.failed(error.detail));
   }
   return t.failed(String(error));
 }

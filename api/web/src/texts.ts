@@ -149,6 +149,7 @@ const en = {
   // Connection status and errors
   unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
   reachable: "Connected again.",
+  quotaUsed: "You have reached your limit for that. Try again later.",
   errors: {
     unreachable: "No server answers.",
     rate_limited: "That was too fast. Wait a moment.",
@@ -342,6 +343,7 @@ const zh: Texts = {
 
   unreachable: "目前没有服务器响应。你写的消息会在恢复连接后发送。",
   reachable: "已恢复连接。",
+  quotaUsed: "你已达到此操作的限额，请稍后再试。",
   errors: {
     unreachable: "没有服务器响应。",
     rate_limited: "操作太快，请稍候。",

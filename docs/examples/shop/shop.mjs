@@ -10,6 +10,7 @@ const nodes = [7501, 7502, 7503].map((port) => `http://127.0.0.1:${port}`);
 const bus = new Bus({ nodes, token: readFileSync("nodes/root-token", "utf8") });
 const { quorate } = bus;
 
+await quorate.patch("/v1/policy", { body: { preset: "community" } });
 await quorate.post("/v1/users", { body: { user: "ada", password: "tea for ada" } });
 const tokens = {};
 for (const user of ["orders", "bot"]) {

@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::accounts::{login, notify, sessions, user};
+use quorate_cli::accounts::{login, notify, policy, sessions, user};
 use quorate_cli::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use quorate_cli::chat::{
     edit, export, file, history, inbox, moderation, pins, reactions, receipts, redact, revisions, room, search, send,
@@ -79,6 +79,9 @@ enum Command {
     /// Create, show, list, update and delete users
     #[command(subcommand)]
     User(user::User),
+    /// Show and change what users and guests may do (admins only)
+    #[command(subcommand)]
+    Policy(policy::Policy),
     /// Sign in with a password, and print a session token for use with --token
     Login(login::Login),
     /// Sign out by ending the session of the current token
@@ -241,6 +244,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             let global = Global { token, ..global };
             block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
+        Command::Policy(policy) => block_on(policy.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Login(login) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(

@@ -8,6 +8,7 @@ pub(crate) mod background;
 pub mod bootstrap;
 pub mod bootstrap_from_state;
 pub mod descriptors;
+mod policy_warning;
 pub mod recovery;
 pub(crate) mod refusal;
 pub mod self_replacement;

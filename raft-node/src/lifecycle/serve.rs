@@ -224,6 +224,10 @@ async fn run_as(
         node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,
         data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"), "node started"
     );
+    tokio::spawn(super::policy_warning::warn_unless_chosen(
+        core.clone(),
+        config.accounts.clone(),
+    ));
     if let Some(supervisor) = &supervisor {
         tokio::spawn(supervisor.clone().keep_informed(core.clone()));
     }

@@ -7,7 +7,7 @@ use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::moderation::bulk_redactions::Sender;
 use quorate_state_machine::{
     Caller, Command, CreateUser, DeleteUser, Envelope, FindUsers, ListReactions, ListSessions, OpenSession, Query,
-    React, RedactAllOf, Seq, SpaceId, TokenHash, TypedQuery, UpdateUser, UserRole, VERSION_MAX, query,
+    React, RedactAllOf, Seq, SpaceId, TokenHash, TypedQuery, UpdateUser, UserId, UserRole, VERSION_MAX, query,
 };
 use quorate_storage::state::StateStore;
 
@@ -78,7 +78,8 @@ async fn the_leader_finishes_the_deletion_of_an_admin_who_opened_many_sessions()
     }
     write(node, Caller::Root, DeleteUser { user: "ada".to_owned() }).await;
     let is_gone = || {
-        let (names, ids) = (vec!["ada".to_owned()], Vec::new());
+        // The name finds nobody from the first step on. The id does until the last.
+        let (names, ids) = (Vec::new(), vec![UserId(1)]);
         ask(node, FindUsers { names, ids }).filter(Vec::is_empty)
     };
     until("ada is deleted", is_gone).await;

@@ -32,6 +32,8 @@ pub struct User {
     pub role: Since<4, UserRole>,
     /// The user's picture: a URL or a file id.
     pub avatar: Since<4, Option<String>>,
+    /// Whether the rights of guests apply to the user.
+    pub guest: Since<5, bool>,
 }
 
 impl UserRole {

@@ -2,7 +2,7 @@
 //!
 //! This crate uses no disk, network, clock, randomness or async. Every replica runs it over the same commands in the
 //! same order, so all replicas hold the same bytes. Start reading at [`engine`], which applies commands and answers
-//! queries. The rules themselves are in [`accounts`], [`chat`], [`moderation`], [`feeds`] and [`bus`]. The other
+//! queries. The rules themselves are in [`accounts`], [`chat`], [`moderation`], [`policy`], [`feeds`] and [`bus`]. The other
 //! modules hold the types, limits and validation that all of them use.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -21,6 +21,7 @@ pub mod limits;
 pub mod moderation;
 pub mod names;
 pub mod planted;
+pub mod policy;
 mod released;
 
 pub use accounts::blocks::{BlockUser, ListBlocked};

@@ -92,6 +92,9 @@ pub enum User {
         /// administrator
         #[arg(long, value_parser = ["user", "service", "admin"])]
         role: Option<String>,
+        /// Whether the user is a guest, who has only the rights that `quorate policy show` lists for guests
+        #[arg(long, value_name = "true|false", hide_possible_values = true)]
+        guest: Option<bool>,
         /// Remove the password, which disables sign-in by password and ends the user's other sessions
         #[arg(long)]
         no_password: bool,
@@ -197,6 +200,7 @@ impl User {
                 attributes,
                 password_stdin,
                 role,
+                guest,
                 no_password,
             } => {
                 let password = match (no_password, password_stdin) {
@@ -226,6 +230,7 @@ impl User {
                     ("attributes", attributes.map(Value::from)),
                     ("password", password),
                     ("role", role.map(Value::from)),
+                    ("guest", guest.map(Value::from)),
                 ])?;
                 show(&client.update_user(&user, &patch).await?, output)
             }
@@ -296,6 +301,7 @@ fn show(user: &wire::User, output: &Output) -> Result<(), Failure> {
             let role = serde_json::to_value(user.role).expect("a word");
             rows.push(vec!["role".into(), role.as_str().unwrap_or_default().to_owned()]);
         }
+        rows.extend(user.guest.then(|| vec!["guest".into(), "yes".into()]));
         rows.push(vec!["created at".into(), user.created_at.clone()]);
         rows.push(vec!["rev".into(), user.rev.to_string()]);
         rows

@@ -297,7 +297,10 @@ async fn members(client: &Client, room: &str, limit: Option<u32>, output: &Outpu
 
 async fn put(client: &Client, room: &str, user: &str, as_role: Option<Role>, output: &Output) -> Result<(), Failure> {
     let member = client.put_member(room, user, as_role.map(wire::Role::from)).await?;
-    output.value(&member, || format!("{user} is {} of {room}", role(member.role)))
+    output.value(&member, || match member.invited {
+        true => format!("{user} is invited to {room}, and becomes a member by joining it"),
+        false => format!("{user} is {} of {room}", role(member.role)),
+    })
 }
 
 async fn remove(client: &Client, room: &str, user: &str, output: &Output) -> Result<(), Failure> {

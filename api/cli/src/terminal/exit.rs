@@ -139,6 +139,7 @@ impl Failure {
             detail: self.text(),
             code: code.into(),
             request_id: String::new(),
+            cause: None,
             retryable: false,
             outcome: "not_applied".into(),
         };

@@ -162,6 +162,18 @@ async fn a_429_waits_as_long_as_it_was_told() {
 }
 
 #[tokio::test]
+async fn a_quota_that_ends_after_the_deadline_is_a_refusal() {
+    let node = FakeNode::start(|_, _| {
+        let mut body = crate::testing::problem(429, "rate_limited", "not_applied");
+        body["cause"] = "quota".into();
+        Reply::Whole(429, vec![("Retry-After", "86400".into())], body.to_string())
+    })
+    .await;
+    let error = client(&[&node.url]).send("r", &hello()).await.unwrap_err();
+    assert!(matches!(error, Error::Refused(_)), "{error:?}");
+}
+
+#[tokio::test]
 async fn a_node_without_a_leader_is_asked_again_without_waiting_for_its_retry_after() {
     let node = FakeNode::start(|_, n| match n {
         0 => match refused(503, "no_leader", "not_applied") {

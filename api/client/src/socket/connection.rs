@@ -156,6 +156,7 @@ fn open_error(error: WsError) -> OpenError {
         request_id: String::new(),
         retryable: !status.is_client_error(),
         outcome: "not_applied".into(),
+        cause: None,
     });
     match status.as_u16() {
         400..=499 if !matches!(status.as_u16(), 408 | 429) => OpenError::Refused(Box::new(problem)),

@@ -16,6 +16,8 @@ export class QuorateError extends Error {
   readonly retryable: boolean;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   readonly outcome: "not_applied" | "unknown";
+  /** Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+  override readonly cause: string | undefined;
 
   constructor(problem: Pick<Problem, "detail"> & Partial<Problem>) {
     super(problem.detail === "" ? problem.title : problem.detail);
@@ -25,6 +27,7 @@ export class QuorateError extends Error {
     this.requestId = problem.request_id ?? "";
     this.retryable = problem.retryable ?? true;
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
+    this.cause = problem.cause ?? undefined;
   }
 }
 

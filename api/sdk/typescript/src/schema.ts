@@ -70,7 +70,7 @@ export interface paths {
         };
         /**
          * Show the cluster as this node sees it
-         * @description Works without a quorum.
+         * @description Works without a quorum. Not for guests.
          */
         get: operations["getCluster"];
         put?: never;
@@ -791,6 +791,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/policy": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show what users and guests may do
+         * @description For admins and root.
+         */
+        get: operations["getPolicy"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        /**
+         * Change what users and guests may do
+         * @description For admins and root. The change applies at once, also to open sessions.
+         */
+        patch: operations["updatePolicy"];
+        trace?: never;
+    };
     "/v1/presence": {
         parameters: {
             query?: never;
@@ -1115,7 +1139,7 @@ export interface paths {
         get?: never;
         /**
          * Add a member, or change a member's role
-         * @description If `role` is omitted, a new member gets `member` and an existing member keeps their role.
+         * @description If `role` is omitted, a new member gets `member` and an existing member keeps their role. If the policy does not let the caller add members, the user is invited instead (202).
          */
         put: operations["putMember"];
         post?: never;
@@ -1750,7 +1774,7 @@ export interface paths {
         head?: never;
         /**
          * Change a user
-         * @description Only admins and root may set `role`. A renamed user can still be found by the old name.
+         * @description Only admins and root may set `role` and `guest`. A renamed user can still be found by the old name.
          */
         patch: operations["updateUser"];
         trace?: never;
@@ -2628,6 +2652,8 @@ export interface components {
         };
         /** @description The identity of the caller. */
         Me: {
+            /** @description Whether the policy's rights of guests apply. It is absent if they do not. */
+            guest?: boolean;
             /** @description The user's id, or 0 for root. */
             id: number;
             role: components["schemas"]["UserRole"];
@@ -2637,6 +2663,11 @@ export interface components {
             user: string;
         };
         Member: {
+            /**
+             * @description Present if the policy made the request an invitation. The user is then no member yet, and the time, the sequence
+             *     number and the revision are 0.
+             */
+            invited?: boolean;
             joined_at: components["schemas"]["Time"];
             joined_seq: components["schemas"]["Seq"];
             rev: components["schemas"]["Rev"];
@@ -2933,6 +2964,28 @@ export interface components {
         };
         /** @enum {string} */
         PingType: "ping";
+        /** @description What users and guests may do. Admins and services are free of it. */
+        Policy: {
+            /** @description The issuers whose tokens create guests. */
+            guest_issuers: components["schemas"]["Issuer"][];
+            guests: components["schemas"]["Rights"];
+            /** @description The number of characters in the shortest new password. */
+            password_chars_min: number;
+            /** @description The preset that has these values. It is absent if a value was changed. */
+            preset?: components["schemas"]["Preset"];
+            /** @description 0 if no policy was ever chosen. */
+            rev: components["schemas"]["Rev"];
+            users: components["schemas"]["Rights"];
+        };
+        /** @description A merge patch (RFC 7396) for the policy. Omitted fields are unchanged. */
+        PolicyPatch: {
+            guest_issuers?: components["schemas"]["Issuer"][];
+            guests?: components["schemas"]["RightsPatch"];
+            password_chars_min?: number;
+            /** @description Replaces all but `guest_issuers`. The other fields of the patch are applied after it. */
+            preset?: components["schemas"]["Preset"];
+            users?: components["schemas"]["RightsPatch"];
+        };
         /**
          * @description Milliseconds to wait if no change is available yet.
          * @default 0
@@ -2957,8 +3010,15 @@ export interface components {
             presence: components["schemas"]["Presence"][];
         };
         PresenceState: "offline" | "online" | "away";
+        /**
+         * @description A ready-made policy: `team` for people who trust each other, `community` for strangers.
+         * @enum {string}
+         */
+        Preset: "team" | "community";
         /** @description The body of an error response (RFC 9457). */
         Problem: {
+            /** @description Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+            cause?: string;
             /** @enum {string} */
             code: "already_exists" | "bad_request" | "banned" | "commit_unknown" | "conflict" | "disk_full" | "forbidden" | "idempotency_mismatch" | "internal" | "invalid" | "lock_held" | "lock_lost" | "method_not_allowed" | "no_leader" | "not_a_member" | "not_found" | "not_ready" | "overloaded" | "position_expired" | "precondition_failed" | "range_not_satisfiable" | "rate_limited" | "shutting_down" | "too_large" | "unauthenticated" | "unsupported_media_type";
             detail: string;
@@ -3226,6 +3286,60 @@ export interface components {
             /** @description The earlier texts, oldest first. */
             revisions: components["schemas"]["MessageRevision"][];
         };
+        /** @description The rights of users or of guests. An absent limit means no limit, and 0 forbids the action. */
+        Rights: {
+            /** @description Whether they may make others members of a room. Otherwise those users are invited instead. */
+            add_members: boolean;
+            /** @description The limit on the bytes of those, and of uploaded files. */
+            bytes_per_day?: number;
+            /** @description Whether they may delete a direct room, or limit its retention, for both members. */
+            delete_direct_rooms: boolean;
+            direct_rooms_per_day?: number;
+            find_users: components["schemas"]["UserSearch"];
+            invitations_per_day?: number;
+            /** @description Whether they may use locks and elections. */
+            locks: boolean;
+            /** @description The limit on messages, edits, reactions and reports. */
+            messages_per_minute?: number;
+            /** @description Whether their accounts may get a new password. */
+            passwords: boolean;
+            /** @description Whether they may change their own name and profile. */
+            profile: boolean;
+            /** @description Whether they may read and join public and open rooms without being added or invited. */
+            public_rooms: boolean;
+            rooms_per_day?: number;
+            /** @description Whether they may send messages of the kind `system`. */
+            system_messages: boolean;
+        };
+        /** @description A change of rights. Omitted fields are unchanged, and null removes a limit. */
+        RightsPatch: {
+            /** @default null */
+            add_members: boolean;
+            /** @default null */
+            bytes_per_day: number;
+            /** @default null */
+            delete_direct_rooms: boolean;
+            /** @default null */
+            direct_rooms_per_day: number;
+            /** @default null */
+            find_users: components["schemas"]["UserSearch"];
+            /** @default null */
+            invitations_per_day: number;
+            /** @default null */
+            locks: boolean;
+            /** @default null */
+            messages_per_minute: number;
+            /** @default null */
+            passwords: boolean;
+            /** @default null */
+            profile: boolean;
+            /** @default null */
+            public_rooms: boolean;
+            /** @default null */
+            rooms_per_day: number;
+            /** @default null */
+            system_messages: boolean;
+        };
         /** @enum {string} */
         Role: "owner" | "moderator" | "member";
         Room: {
@@ -3481,6 +3595,8 @@ export interface components {
         };
         /** @description An error, with the number of milliseconds to wait before retrying if the node can estimate it. */
         SocketProblem: {
+            /** @description Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+            cause?: string;
             code: string;
             detail: string;
             /** @description Whether the request took effect: `not_applied` or `unknown`. */
@@ -3664,6 +3780,8 @@ export interface components {
             created_at: components["schemas"]["Time"];
             display_name: components["schemas"]["DisplayName"];
             email?: components["schemas"]["Email"];
+            /** @description Whether the policy's rights of guests apply. It is absent if they do not. */
+            guest?: boolean;
             id: number;
             rev: components["schemas"]["Rev"];
             /** @default user */
@@ -3685,12 +3803,20 @@ export interface components {
             avatar?: components["schemas"]["Avatar"] | null;
             display_name?: components["schemas"]["DisplayName"] | null;
             email?: components["schemas"]["Email"] | null;
+            /** @description Whether the policy's rights of guests apply to the user. */
+            guest?: boolean | null;
             password?: components["schemas"]["Password"] | null;
             role?: components["schemas"]["UserRole"] | null;
             user?: components["schemas"]["Name"];
         };
         /** @description A user's role in the whole store, as opposed to a role in a room. */
         UserRole: "user" | "service" | "admin";
+        /**
+         * @description Which other users a caller can find: all, those whose name the caller knows, or those who share a room with the
+         *     caller.
+         * @enum {string}
+         */
+        UserSearch: "all" | "by_name" | "shared_rooms";
         /** @description The hashes of all nodes' states, each computed after the same log entry. */
         Verification: {
             /** @description Whether every node returned a hash and all hashes are equal. */
@@ -5319,6 +5445,58 @@ export interface operations {
             };
         };
     };
+    getPolicy: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Policy"];
+                };
+            };
+        };
+    };
+    updatePolicy: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PolicyPatch"];
+                "application/merge-patch+json": components["schemas"]["PolicyPatch"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Policy"];
+                };
+            };
+        };
+    };
     getPresence: {
         parameters: {
             query?: {
@@ -6033,6 +6211,15 @@ export interface operations {
             };
             /** @description Created. */
             201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Member"];
+                };
+            };
+            /** @description Accepted. The work continues in the background. */
+            202: {
                 headers: {
                     [name: string]: unknown;
                 };

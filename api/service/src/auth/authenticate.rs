@@ -5,7 +5,9 @@
 
 use std::time::Instant;
 
-use quorate_state_machine::{Caller, Code, GetPosition, Me, UserRole, WhoAmI};
+use quorate_state_machine::policy::GetPolicy;
+use quorate_state_machine::{Caller, Code, Me, Rejection, TypedQuery, UserRole, WhoAmI};
+use unicode_normalization::UnicodeNormalization;
 
 use crate::admission::concurrency::{Class, Permit};
 use crate::admission::rate_key::RateKey;
@@ -21,40 +23,71 @@ impl Service {
     /// A caller that this node knows is accepted without a quorum. An unknown caller is checked again with a
     /// linearizable read, because they may have just signed in on another node.
     pub async fn authenticate(&self, request: &dyn Request, caller: &Caller, deadline: Instant) -> Result<(), Error> {
-        if *caller == Caller::Root || self.is_authenticated(request, caller, Level::Present, deadline).await? {
-            return Ok(());
+        if *caller != Caller::Root {
+            self.identify(request, caller, deadline).await?;
         }
-        match self
-            .is_authenticated(request, caller, Level::Linearizable, deadline)
-            .await?
-        {
-            true => Ok(()),
-            false => Err(Error::unauthenticated("there is no such user or session")),
+        Ok(())
+    }
+
+    /// Like [`Self::authenticate`], and also refuses a guest.
+    pub async fn refuse_guest(&self, request: &dyn Request, caller: &Caller, deadline: Instant) -> Result<(), Error> {
+        match *caller != Caller::Root && self.identify(request, caller, deadline).await?.guest {
+            true => Err(Error::forbidden("guests may not do this")),
+            false => Ok(()),
         }
     }
 
-    async fn is_authenticated(
+    /// Refuses a new password that is shorter than the policy allows.
+    pub async fn check_new_password(
+        &self,
+        request: &dyn Request,
+        password: &str,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let policy = self.query(
+            request,
+            &Caller::Root,
+            GetPolicy::default(),
+            Level::Linearizable,
+            deadline,
+        );
+        let chars_min = policy.await?.map_err(Error::refused)?.password_chars_min;
+        if password.nfc().count() < chars_min as usize {
+            let detail = format!("password: must have at least {chars_min} characters");
+            return Err(Error::new(Code::Invalid.into(), detail));
+        }
+        Ok(())
+    }
+
+    async fn identify(&self, request: &dyn Request, caller: &Caller, deadline: Instant) -> Result<Me, Error> {
+        for level in [Level::Present, Level::Linearizable] {
+            match self.query(request, caller, WhoAmI, level, deadline).await? {
+                Err(rejection) if rejection.code == Code::Unauthenticated => {}
+                answer => return answer.map_err(Error::refused),
+            }
+        }
+        Err(Error::unauthenticated("there is no such user or session"))
+    }
+
+    async fn query<Q: TypedQuery>(
         &self,
         request: &dyn Request,
         caller: &Caller,
+        question: Q,
         level: Level,
         deadline: Instant,
-    ) -> Result<bool, Error> {
+    ) -> Result<Result<Q::Answer, Rejection>, Error> {
         let options = ReadOptions {
             deadline,
             level,
             min_position: None,
         };
-        let asked = self.replica.ask(caller.clone(), GetPosition, options);
+        let asked = self.replica.ask(caller.clone(), question, options);
         let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
             .map_err(|error| Error::from_replica(error, true, request.path_and_query()))?;
-        match answered.answer {
-            Ok(_) => Ok(true),
-            Err(rejection) if rejection.code == Code::Unauthenticated => Ok(false),
-            Err(rejection) => Err(Error::refused(rejection)),
-        }
+        Ok(answered.answer)
     }
 
     /// Returns the rate limit bucket of a request, or `None` for root, which is not limited.

@@ -126,6 +126,9 @@ pub async fn reset_password(
         refused(&error);
         return Err(error);
     }
+    service
+        .check_new_password(context.request, &password, context.deadline)
+        .await?;
     let password_hash = service.hasher.hash(password, Some(from)).await?;
     let command = SetPassword {
         user,

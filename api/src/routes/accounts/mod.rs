@@ -1,7 +1,8 @@
-//! Routes for users, their sessions and their private data.
+//! Routes for users, their sessions and their private data, and for the policy.
 
 mod identities;
 mod passwords;
+mod policy;
 mod sessions;
 mod user_data;
 pub(super) mod users;
@@ -16,5 +17,6 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = sessions::routes(table);
     table = passwords::routes(table);
     table = identities::routes(table);
-    user_data::routes(table)
+    table = user_data::routes(table);
+    policy::routes(table)
 }

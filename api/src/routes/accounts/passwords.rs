@@ -60,7 +60,7 @@ pub(super) fn routes(table: Table) -> Table {
             .description("Needs no sign-in. Ends all sessions of the user.")
             .without_idempotency_key()
             .json::<wire::NewPassword>()
-            .errors(&[Code::Conflict])
+            .errors(&[Code::Conflict, Code::Invalid])
             .no_content(),
             set,
         )

@@ -93,12 +93,14 @@ pub(super) async fn me(call: Call) -> Result<Response, Problem> {
         id,
         session,
         role,
+        guest,
     } = read.answer;
     let me = wire::Me {
         user,
         id: id.0,
         session: session.map(|session| session.0),
         role: views::user_role(role),
+        guest,
     };
     Ok(reply::json(StatusCode::OK, &me)?.with_position(read.position))
 }

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::context::Request;
+use quorate_state_machine::accounts::users::UpdateGuest;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::engine::query::TypedQuery;
@@ -57,7 +58,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
                 )
                 .json::<wire::NewUser>()
                 .created::<wire::User>()
-                .errors(&[Code::Forbidden, Code::AlreadyExists])
+                .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Invalid])
                 .also_in_transactions(),
             create,
         )
@@ -73,7 +74,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         )
         .add(
             Operation::patch(one, "updateUser", "Change a user")
-                .description("Only admins and root may set `role`. A renamed user can still be found by the old name.")
+                .description("Only admins and root may set `role` and `guest`. A renamed user can still be found by the old name.")
                 .merge_patch::<UserPatch>()
                 .entity::<wire::User>()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
@@ -199,6 +200,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         role,
         user: new_name,
         avatar,
+        guest,
     } = call.json()?;
     let attributes = match field(attributes) {
         Patch::Set(attributes) => Patch::Set(checks::attributes(attributes)?),
@@ -240,7 +242,13 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         name: Since(new_name),
         avatar: Since(field(avatar)),
     };
-    let committed = call.write(intent, command).await?;
+    let committed = match guest {
+        Some(guest) => {
+            call.write(intent, UpdateGuest::new(command, guest == Some(true)))
+                .await?
+        }
+        None => call.write(intent, command).await?,
+    };
     Ok(reply::object(StatusCode::OK, views::user(committed.result.clone()))
         .with_etag(committed.result.rev.0)
         .with_commit(&committed))
@@ -267,6 +275,7 @@ async fn hash_password(
     call.refuse_in_transaction("a password")?;
     // Hashing is expensive, so authenticate the caller first.
     let mut intent = intent.authenticated(call).await?;
+    call.app.check_new_password(call, &password, intent.deadline()).await?;
     if intent.has_key() {
         let stand_in = call.app.hasher.fingerprint_hash(password.clone(), user).await?;
         intent.set_fingerprint_body(without_password(call, &stand_in)?);

@@ -29,11 +29,13 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::put(ONE, "putMember", "Add a member, or change a member's role")
                 .description(
-                    "If `role` is omitted, a new member gets `member` and an existing member keeps their role.",
+                    "If `role` is omitted, a new member gets `member` and an existing member keeps their role. \
+                     If the policy does not let the caller add members, the user is invited instead (202).",
                 )
                 .optional_json::<wire::PutMember>()
                 .entity::<wire::Member>()
                 .created::<wire::Member>()
+                .responds::<wire::Member>(202)
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             put,
@@ -73,8 +75,16 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
         role: role.map(role_from),
     };
     let committed = call.write(intent, command).await?;
-    let Joined { member, created } = &committed.result;
-    let member = render_member(member.clone());
+    let Joined {
+        member,
+        created,
+        invited,
+    } = &committed.result;
+    let mut member = render_member(member.clone());
+    if invited.0 {
+        member.invited = true;
+        return Ok(reply::json(StatusCode::ACCEPTED, &member)?.with_commit(&committed));
+    }
     let response = if *created {
         reply::json(StatusCode::CREATED, &member)?.with_location(call.parts.uri.path())
     } else {
@@ -97,6 +107,7 @@ fn render_member(member: Member) -> wire::Member {
         joined_at: format_ms(member.joined_at_ms),
         joined_seq: member.joined_seq.0,
         rev: member.rev.0,
+        invited: false,
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Cluster")
         .add(
             Operation::read("/v1/cluster", "getCluster", "Show the cluster as this node sees it")
-                .description("Works without a quorum.")
+                .description("Works without a quorum. Not for guests.")
                 .class(Class::Admin)
                 .without_min_position()
                 .responds::<wire::Cluster>(200),
@@ -69,7 +69,10 @@ pub(super) fn routes(table: Table) -> Table {
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     // `level` is accepted as on every read, but the response always shows this node's local view.
     let params = call.params()?;
-    let intent = call.read_intent(&params)?.authenticated(&call).await?;
+    let intent = call.read_intent(&params)?;
+    call.app
+        .refuse_guest(&call, &intent.caller()?, intent.options.deadline)
+        .await?;
     let cluster = call.app.replica.cluster(intent.options.deadline).await;
     let response = reply::json(StatusCode::OK, &render_cluster(cluster, &*call.app.replica))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))

@@ -188,6 +188,7 @@ async fn refuse_plain(mut socket: StallTimeout<TcpStream>) {
         request_id: String::new(),
         retryable: false,
         outcome: "not_applied".to_owned(),
+        cause: None,
     };
     let body = serde_json::to_string(&problem).expect("a problem is plain JSON");
     let answer = format!(

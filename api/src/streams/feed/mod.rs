@@ -36,7 +36,7 @@ use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::revocation::session_ended;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
 use quorate_state_machine::feeds::audit::Origin;
-use quorate_state_machine::{Caller, Code, GetChanges, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
+use quorate_state_machine::{Caller, Code, GetChanges, GetRoom, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
 use tokio::time::Instant;
 
 use crate::app::App;
@@ -440,7 +440,17 @@ impl Run {
                 }
             }
             Err(rejection) if rejection.code == Code::PositionExpired => Err(End::Expired(state)),
-            Err(rejection) if rejection.code == Code::NotFound => Err(End::Deleted(state)),
+            Err(rejection) if rejection.code == Code::NotFound => {
+                // A guest who has left the room gets the same refusal.
+                let room = GetRoom {
+                    room: self.room.clone(),
+                };
+                let found = self.app.replica.ask(Caller::Root, room, options).await;
+                match found.is_ok_and(|found| found.answer.is_ok_and(|room| room.id == self.room_id)) {
+                    true => Err(End::Silent),
+                    false => Err(End::Deleted(state)),
+                }
+            }
             // The reader has left the room, or the reader's account was deleted.
             Err(_) => Err(End::Silent),
         }

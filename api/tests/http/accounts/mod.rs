@@ -1,4 +1,5 @@
 //! Tests signing in and sessions.
 
 pub(crate) mod identities;
+mod policy;
 mod sessions;

@@ -321,6 +321,8 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ),
         ("GET", "/v1/reports", None, 200),
         ("GET", "/v1/me/blocked", None, 200),
+        ("GET", "/v1/policy", None, 200),
+        ("PATCH", "/v1/policy", Some(json!({"guests": {"locks": true}})), 200),
         ("GET", "/v1/presence?name=ann", None, 200),
         ("GET", "/v1/rooms/hall/threads", None, 200),
         ("GET", "/v1/rooms/hall/threads/1", None, 200),

@@ -6,6 +6,7 @@
 //! - `every_route` derives the refusals that all routes share from those requests.
 //! - `rows.txt` has the refusals that are specific to a route.
 //! - `order` tests requests with two errors.
+//! - `rights.txt` has the status of each valid request for each kind of caller and each preset of the policy.
 
 mod case;
 #[cfg(target_os = "linux")]
@@ -15,6 +16,7 @@ mod fixture;
 mod idempotency;
 mod order;
 mod outsiders;
+mod rights;
 mod route;
 mod runner;
 
@@ -152,6 +154,10 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("GET" | "PUT", pattern, "not_found") if needs_no_creation(pattern) => {
             Some("a missing entity is shown as empty, or created")
         }
+        ("PATCH", "/v1/policy", "conflict") => Some("only below cluster version 5"),
+        ("POST", "/v1/users" | "/api/users", "invalid") | ("PUT", "/v1/users/{user}/password", "invalid") => {
+            Some("only under a policy; see `accounts::policy`")
+        }
         ("GET", "/readyz", "shutting_down") => Some("only a real server shuts down; see `sockets`"),
         _ => None,
     }
@@ -288,17 +294,22 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
     assert_eq!(allow, status == 405, "{case}: Allow");
 }
 
+fn node_for_valid_requests(world: &Fixture) -> Node {
+    let node = world.node(ApiConfig::default());
+    node.replica.admin.lock().unwrap().verification = Some(quorate_service::replica::Verification {
+        index: 7,
+        revision: 3,
+        nodes: Vec::new(),
+    });
+    node
+}
+
 /// The base requests must succeed. Otherwise a refusal after adding an error would prove nothing.
 #[tokio::test]
 async fn a_valid_request_is_not_refused() {
     let world = fixture().await;
     for route in routes(world).await {
-        let node = world.node(ApiConfig::default());
-        node.replica.admin.lock().unwrap().verification = Some(quorate_service::replica::Verification {
-            index: 7,
-            revision: 3,
-            nodes: Vec::new(),
-        });
+        let node = node_for_valid_requests(world);
         // Do not read the body, because a stream never ends.
         let request = route.valid.to_request(false);
         let response: http::Response<Body> = node.router.clone().oneshot(request).await.unwrap();

@@ -1,4 +1,4 @@
-import type { RoomInfo, User } from "@quorate/client";
+import { QuorateError, type RoomInfo, type User } from "@quorate/client";
 import type { TargetedFocusEvent, TargetedKeyboardEvent, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { moveFocus } from "../ui/list-navigation.js";
@@ -30,7 +30,13 @@ async function find(text: string, signal: AbortSignal): Promise<Found> {
   let cursor: string | undefined;
   for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {
     const query = { public: "true" as const, limit: 100, cursor, ...(text === "" ? {} : { q: text }) };
-    const response = await chat.quorate.get("/v1/rooms", { query, signal });
+    const response = await chat.quorate.get("/v1/rooms", { query, signal }).catch((error: unknown) => {
+      // The policy may forbid looking for rooms. The user can still find people.
+      if (error instanceof QuorateError && error.code === "forbidden") {
+        return { rooms: [], next_cursor: undefined };
+      }
+      throw error;
+    });
     rooms.push(...response.rooms.filter(({ room }) => !chat.room(room)));
     cursor = response.next_cursor;
     if (cursor === undefined) {

@@ -18,6 +18,7 @@ use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, UserId};
 use crate::moderation::former_accounts;
 use crate::names;
+use crate::policy::enforce;
 
 pub const BLOCKED_MAX: usize = 1000;
 
@@ -51,7 +52,11 @@ impl Rules for BlockUser {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, user) = (context.read(), context.caller.id);
-        let ResolvedUser { id: other, name, .. } = read.require_user(&self.user)?;
+        // A block can be lifted even if the policy hides the blocked user by now.
+        let ResolvedUser { id: other, name, .. } = match read.active_user(&self.user)? {
+            Some(named) if is_blocked(&read, named.id, user)? => named,
+            _ => read.require_user(&context.caller, &self.user)?,
+        };
         let now = blocks_of(&read, other, user)?;
         context.check_conditions(now.first().map(|(_, block)| block.rev))?;
         if user == UserId::ROOT || user == other {
@@ -106,7 +111,10 @@ pub(crate) fn check_all<V: View + ?Sized>(
         return Ok(());
     }
     for name in names {
-        if let Some(named) = read.user_named(name)? {
+        if let Some(named) = read.active_user(name)?
+            && is_blocked(read, who.id, named.id)?
+            && enforce::may_find(read, who, named.id)?
+        {
             check(read, who, &named)?;
         }
     }

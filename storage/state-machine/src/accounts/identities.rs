@@ -21,7 +21,7 @@ use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
 use crate::moderation::former_accounts;
-use crate::{fields, names};
+use crate::{fields, names, policy};
 
 /// The user who has an identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -99,7 +99,10 @@ impl Rules for SignInAs {
             (None, None) => return Err(Refusal::UnknownIdentity.into()),
             (None, Some(new)) => {
                 let name = free_name(context, &new.user)?;
-                let user = users::create_external(context, NewUser { user: name, ..new });
+                let is_guest = policy::current(&context.read())?
+                    .guest_issuers
+                    .contains(&self.identity.issuer);
+                let user = users::create_external(context, NewUser { user: name, ..new }, is_guest);
                 link(context, user.id, &self.identity)?;
                 former_accounts::inherit(context, user.id, &self.identity.name())?;
                 user
@@ -250,7 +253,7 @@ impl TypedQuery for ListIdentities {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Identity>, Stop> {
-        let ResolvedUser { id, name, .. } = read.require_user(&self.user)?;
+        let ResolvedUser { id, name, .. } = read.require_user(who, &self.user)?;
         if !who.is_admin() && who.id != id {
             return Err(Refusal::OnlySelfOrAdmin { user: name }.into());
         }
@@ -276,8 +279,7 @@ fn owner<V: View>(context: &Context<'_, V>, identity: &Identity) -> Result<Optio
         return Ok(None);
     };
     let row = read.user(id)?;
-    let (name, role) = (row.name, row.role.0);
-    Ok(Some(ResolvedUser { id, name, role }))
+    Ok(Some(ResolvedUser::of(id, row)))
 }
 
 fn identities_of<V: View + ?Sized>(view: &V, space: crate::ids::SpaceId, user: UserId) -> Result<Vec<Identity>, Fatal> {

@@ -15,6 +15,7 @@ use crate::engine::version::PASSWORD_TOKENS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
+use crate::policy::enforce;
 use crate::{fields, names};
 
 /// A user's password reset token. A new token replaces it, and any password change deletes it.
@@ -48,11 +49,13 @@ impl Rules for AllowPassword {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
-        let ResolvedUser { id: user, name, .. } = context.read().require_user(&self.user)?;
+        let ResolvedUser { id: user, name, .. } = context.read().require_user(&context.caller, &self.user)?;
         if !context.caller.is_admin() {
             return Err(PrivilegedAction::AllowPassword.into());
         }
-        context.check_conditions(Some(context.read().user(user)?.rev))?;
+        let account = context.read().user(user)?;
+        enforce::check_password(&context.read(), &account)?;
+        context.check_conditions(Some(account.rev))?;
         let row = PasswordTokenRow {
             token: self.token,
             expires_ms: context.now_ms().saturating_add(self.ttl_ms),
@@ -96,6 +99,7 @@ impl Rules for SetPassword {
         let user = found.ok_or(Refusal::WrongPasswordToken)?;
         context.check_conditions(None)?;
         let mut row = context.read().user(user)?;
+        enforce::check_password(&context.read(), &row)?;
         row.password_hash = Some(self.password_hash);
         row.rev = context.rev;
         context.put(at::User { user }, &row);

@@ -2,14 +2,14 @@
 
 use crate::accounts::blocks;
 use crate::accounts::users::FindUsers;
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
+use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::view::View;
 use crate::entity::User;
 use crate::ids::UserId;
+use crate::policy::enforce;
 
 /// Looks up users by name, and skips those whose presence the caller may not see.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ impl TypedQuery for FindWatchable {
     type Answer = Vec<User>;
 
     fn may_take_long(&self) -> bool {
-        false
+        self.0.may_take_long()
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -36,7 +36,7 @@ impl TypedQuery for FindWatchable {
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<Vec<User>, Stop> {
         let mut visible = Vec::new();
         for user in self.0.answer(state)? {
-            if may_watch(&state.read, state.who.id, user.id)? {
+            if is_not_blocked(&state.read, &state.who, user.id)? {
                 visible.push(user);
             }
         }
@@ -71,11 +71,20 @@ impl TypedQuery for CheckWatchers {
         if !who.is_root() {
             return Err(PrivilegedAction::Notify.into());
         }
-        let allowed = self.0.iter().map(|(watcher, user)| may_watch(read, *watcher, *user));
+        let allowed = self.0.iter().map(|&(watcher, user)| {
+            Ok(match read.caller_by_id(watcher, who.now_ms)? {
+                Some(watcher) => enforce::may_find(read, &watcher, user)? && is_not_blocked(read, &watcher, user)?,
+                None => false,
+            })
+        });
         Ok(allowed.collect::<Result<_, Fatal>>()?)
     }
 }
 
-fn may_watch<V: View + ?Sized>(read: &Reader<'_, V>, watcher: UserId, user: UserId) -> Result<bool, Fatal> {
-    Ok(!blocks::is_blocked(read, watcher, user)? || read.row(at::Admin { user: watcher })?.is_some())
+fn is_not_blocked<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    watcher: &AuthenticatedCaller,
+    user: UserId,
+) -> Result<bool, Fatal> {
+    Ok(watcher.is_admin() || !blocks::is_blocked(read, watcher.id, user)?)
 }

@@ -85,7 +85,7 @@ impl Rules for OpenSession {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
-        let user = context.read().require_user(&self.user)?;
+        let user = context.read().require_user(&context.caller, &self.user)?;
         if !context.caller.is_admin() {
             return Err(PrivilegedAction::OpenSession.into());
         }
@@ -217,7 +217,7 @@ fn target_user<V: View + ?Sized>(
     let Some(name) = user else {
         return Ok(who.id);
     };
-    let id = read.require_user(name)?.id;
+    let id = read.require_user(who, name)?.id;
     if !who.is_admin() && who.id != id {
         return Err(Refusal::OnlySelfOrAdmin { user: name.to_owned() }.into());
     }

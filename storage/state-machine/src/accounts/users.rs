@@ -22,13 +22,15 @@ use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
 use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, StoredResult, UserNameRow, UserRoomRow, UserRow};
-use crate::engine::version::{ROLES_AND_RENAMES, STEPWISE_DELETION, VERSION_FIRST};
+use crate::engine::version::{POLICY, ROLES_AND_RENAMES, STEPWISE_DELETION, VERSION_FIRST};
 use crate::engine::view::View;
-use crate::entity::{User, UserRole};
+use crate::entity::{Role, RoomKind, User, UserRole};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
 use crate::moderation::former_accounts;
+use crate::policy::UserSearch;
+use crate::policy::enforce::{self, Restriction};
 use crate::{attributes, fields, names};
 
 /// The maximum number of former names per user. It is bounded because nobody else can take them.
@@ -88,6 +90,7 @@ impl Idempotent for CreateUser {
             rev,
             role: Since(UserRole::User),
             avatar: Since(None),
+            guest: Since(false),
         })
     }
 }
@@ -126,7 +129,7 @@ impl Rules for UpdateUser {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
-        update(context, self)
+        update(context, self, None)
     }
 }
 
@@ -159,6 +162,48 @@ impl Idempotent for UpdateUser {
     }
 }
 
+/// Like [`UpdateUser`], and also makes the user a guest or a regular user. Admins only.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct UpdateGuest {
+    pub update: UpdateUser,
+    pub guest: bool,
+}
+
+impl UpdateGuest {
+    pub fn new(update: UpdateUser, guest: bool) -> Self {
+        Self { update, guest }
+    }
+}
+
+impl Rules for UpdateGuest {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: POLICY,
+        ..UpdateUser::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.update.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::Policy.into());
+        }
+        update(context, self.update, Some(self.guest))
+    }
+}
+
+impl Idempotent for UpdateGuest {
+    fn to_record(user: &User, now_ms: u64) -> StoredResult {
+        UpdateUser::to_record(user, now_ms)
+    }
+
+    fn replay<V: View>(&self, stored: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<User, Stop> {
+        self.update.replay(stored, now)
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetUser {
     pub user: String,
@@ -176,7 +221,7 @@ impl TypedQuery for GetUser {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<User, Stop> {
-        let ResolvedUser { id, .. } = read.require_user(&self.user)?;
+        let ResolvedUser { id, .. } = read.require_user(who, &self.user)?;
         Ok(render(read.user(id)?, id, who))
     }
 }
@@ -200,6 +245,7 @@ impl TypedQuery for ListUsers {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<User>, Stop> {
+        Restriction::ListUsers.unless(who.rights.find_users == UserSearch::All)?;
         let after = self
             .after
             .as_deref()
@@ -228,8 +274,9 @@ pub struct FindUsers {
 impl TypedQuery for FindUsers {
     type Answer = Vec<User>;
 
+    /// Under a policy, each user may need a search for a shared room.
     fn may_take_long(&self) -> bool {
-        false
+        self.names.len() + self.ids.len() > 10
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -244,9 +291,11 @@ impl TypedQuery for FindUsers {
         let mut users: Vec<User> = Vec::new();
         let mut ids = Vec::with_capacity(self.names.len() + self.ids.len());
         for name in &self.names {
-            ids.extend(read.user_named(name)?.map(|user| user.id));
+            ids.extend(read.visible_user(who, name)?.map(|user| user.id));
         }
-        ids.extend(&self.ids);
+        for id in &self.ids {
+            ids.extend(enforce::may_find_by_id(read, who, *id)?.then_some(id));
+        }
         for id in ids {
             if users.iter().all(|user| user.id != id)
                 && let Some(row) = read.row(at::User { user: id })?
@@ -276,6 +325,7 @@ pub struct Me {
     /// The session of the current request.
     pub session: Option<Revision>,
     pub role: UserRole,
+    pub guest: bool,
 }
 
 /// Asks who the caller is, which a client cannot tell from a session token.
@@ -299,6 +349,7 @@ impl TypedQuery for WhoAmI {
             id: who.id,
             session: who.session.map(|(_, began)| began),
             role: if who.is_root() { UserRole::Admin } else { who.role },
+            guest: who.is_guest,
         })
     }
 }
@@ -367,7 +418,11 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         role: Since(UserRole::User),
         avatar: Since(None),
         is_deleting: Since(false),
+        is_guest: Since(false),
     };
+    if row.password_hash.is_some() {
+        enforce::check_password(&context.read(), &row)?;
+    }
     let id = add(context, &row);
     former_accounts::inherit(context, id, &row.name)?;
     Ok(Applied::new(row.entity(id)))
@@ -399,7 +454,7 @@ impl NewUser {
 }
 
 /// Creates a user without a password. The name must not be taken.
-pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser) -> ResolvedUser {
+pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser, is_guest: bool) -> ResolvedUser {
     let NewUser {
         user: name,
         display_name,
@@ -416,13 +471,17 @@ pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUse
         role: Since(UserRole::User),
         avatar: Since(avatar),
         is_deleting: Since(false),
+        is_guest: Since(is_guest),
     };
     let id = add(context, &row);
-    let (name, role) = (row.name, row.role.0);
-    ResolvedUser { id, name, role }
+    ResolvedUser::of(id, row)
 }
 
-fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<Applied<User>, Stop> {
+fn update<V: View>(
+    context: &mut Context<'_, V>,
+    command: UpdateUser,
+    guest: Option<bool>,
+) -> Result<Applied<User>, Stop> {
     let UpdateUser {
         user: name,
         display_name,
@@ -459,10 +518,19 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
     patch(&mut row.avatar.0, avatar);
     // Removing the password always ends the user's sessions, even those of a user who never had a password.
     let locked_out = version >= ROLES_AND_RENAMES && password_hash == Patch::Remove;
+    let sets_password = matches!(password_hash, Patch::Set(_));
     patch(&mut row.password_hash, password_hash);
+    row.is_guest.0 = guest.unwrap_or(row.is_guest.0);
     if let Some(role) = role {
         set_role(context, id, &before, role)?;
         row.role = Since(role);
+    }
+    Restriction::GuestRole.unless(!row.is_guest.0 || row.role.0 == UserRole::User)?;
+    if row.is_guest.0 && !before.is_guest.0 {
+        check_only_member(context, id, &before.name)?;
+    }
+    if sets_password {
+        enforce::check_password(&context.read(), &row)?;
     }
     if row.name != before.name {
         rename(context, id, &before.name, &row.name)?;
@@ -471,7 +539,7 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
     files::change_avatar(context, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
     if row != before {
         row.rev = context.rev;
-        if row.name != before.name || row.role != before.role {
+        if row.name != before.name || row.role != before.role || row.is_guest != before.is_guest {
             put_name(context, id, &row);
         }
         context.put(at::User { user: id }, &row);
@@ -482,6 +550,17 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
         sessions::end_all(context, id, KeepSession::Own)?;
     }
     Ok(Applied::new(row.entity(id)))
+}
+
+/// Refuses a user who owns or moderates a room, direct rooms aside.
+fn check_only_member<V: View>(context: &Context<'_, V>, user: UserId, name: &str) -> Result<(), Stop> {
+    for (room, row) in memberships(context, user, name)? {
+        let member = context.read().member(row.room, user, name)?;
+        if row.kind != RoomKind::Direct && member.is_some_and(|member| member.role != Role::Member) {
+            return Err(Refusal::GuestWithRole { room }.into());
+        }
+    }
+    Ok(())
 }
 
 fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, role: UserRole) -> Result<(), Stop> {
@@ -505,6 +584,7 @@ pub(super) fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row:
         role: *role,
         former,
         is_deleting: row.is_deleting,
+        is_guest: row.is_guest,
     };
     context.put(at::UserName { name }, &named);
 }
@@ -531,6 +611,7 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
         role: Since(UserRole::User),
         former: Since(true),
         is_deleting: Since(false),
+        is_guest: Since(false),
     };
     context.put(at::UserName { name: from }, &named);
     for (_, room) in memberships(context, user, from)? {
@@ -583,7 +664,7 @@ pub(super) fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &Use
 
 /// Returns the named user, if the caller is that user or an admin.
 pub(crate) fn authorize<V: View>(context: &Context<'_, V>, name: &str) -> Result<(UserId, UserRow), Stop> {
-    let ResolvedUser { id, .. } = context.read().require_user(name)?;
+    let ResolvedUser { id, .. } = context.read().require_user(&context.caller, name)?;
     if !context.caller.is_admin() && context.caller.id != id {
         return Err(Refusal::OnlySelfOrAdmin { user: name.to_owned() }.into());
     }

@@ -22,6 +22,7 @@ use crate::engine::view::View;
 use crate::event::Topic;
 use crate::feeds::changes::{self, NamedObject};
 use crate::ids::{FencingToken, Revision, UserId};
+use crate::policy::enforce;
 use crate::{fields, names};
 
 /// The maximum number of candidates in one election, because every response lists them all. Further ones are refused as
@@ -153,6 +154,7 @@ impl Idempotent for PutCandidate {
         if kept != StoredResult::Changed {
             return Err(Refusal::KeyUsed.into());
         }
+        enforce::check_locks(now.who)?;
         let read = now.read();
         Ok(LoadedElection::read(&read, self.election.clone())?
             .view(&read, now.now_ms)?
@@ -210,7 +212,8 @@ impl TypedQuery for GetElection {
         names::check("election", &self.election)
     }
 
-    fn answer(&mut self, QueryContext { read, system, .. }: &QueryContext<'_>) -> Result<Election, Stop> {
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Election, Stop> {
+        enforce::check_locks(who)?;
         Ok(LoadedElection::read(read, self.election.clone())?.view(read, system.elapsed_ms)?)
     }
 }

@@ -197,13 +197,8 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
     if user == UserId::ROOT {
         return Ok(true);
     }
-    let Some(row) = read.row(at::User { user })? else {
+    let Some(who) = read.caller_by_id(user, 0)? else {
         return Ok(false);
-    };
-    let role = row.role.0;
-    let who = AuthenticatedCaller {
-        role,
-        ..AuthenticatedCaller::new(user, row.name)
     };
     Ok(match room {
         _ if who.may_use_bus() => true,

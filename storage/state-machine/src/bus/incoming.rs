@@ -200,7 +200,8 @@ impl TypedQuery for FindIncoming {
             _ if !grants::is_valid(read, grantor)? => return Err(QueueRefusal::NoIncoming.into()),
             UserId::ROOT => Caller::Root,
             user => {
-                let row = read.row(at::User { user })?.ok_or(QueueRefusal::NoIncoming)?;
+                let row = read.row(at::User { user })?.filter(|row| !row.is_guest.0);
+                let row = row.ok_or(QueueRefusal::NoIncoming)?;
                 read.member(room, user, &row.name)?.ok_or(QueueRefusal::NoIncoming)?;
                 Caller::User(row.name)
             }

@@ -84,6 +84,7 @@ pub fn is_allowed(command: &Command) -> bool {
     match command {
         Command::CreateUser(it) => it.password_hash.is_none(),
         Command::UpdateUser(it) => it.password_hash == Patch::Keep,
+        Command::UpdateGuest(it) => it.update.password_hash == Patch::Keep,
         Command::AcquireLock(it) => it.wait_ms == 0,
         Command::ShareLock(it) => it.asked.wait_ms == 0,
         Command::CreateRoom(_)

@@ -19,6 +19,7 @@ use crate::entity::{Role, Room, RoomKind};
 use crate::ids::{RoomId, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::names;
+use crate::policy::quota::{self, Quota};
 
 /// The direct room of two users. The key has the lower user id first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -60,7 +61,7 @@ impl Rules for OpenDirect {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<DirectRoom>, Stop> {
         let read = context.read();
-        let named = read.require_user(&self.user)?;
+        let named = read.require_user(&context.caller, &self.user)?;
         let (user, other) = (context.caller.id, named.id);
         let (one, two) = (user.min(other), user.max(other));
         let key = at::Direct { one, two };
@@ -98,9 +99,11 @@ impl Rules for OpenDirect {
             }
             name = format!("{NAME_PREFIX}{one}:{two}:{n}");
         }
+        quota::charge(context, Quota::DirectRooms, 1)?;
+        let role = |is_guest| if is_guest { Role::Member } else { Role::Owner };
         let members = vec![
-            (context.caller.name.clone(), user, Role::Owner),
-            (named.name, other, Role::Owner),
+            (context.caller.name.clone(), user, role(context.caller.is_guest)),
+            (named.name, other, role(named.is_guest)),
         ];
         let beginning = NewRoom {
             name,

@@ -7,6 +7,7 @@ use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, Row};
 use crate::engine::view::successor;
 use crate::entity::Room;
+use crate::policy::enforce::Restriction;
 
 /// The maximum number of rooms that one query scans. A page that is not full may therefore have a next page.
 const SCAN_ROOMS_MAX: usize = 20_000;
@@ -38,7 +39,8 @@ impl TypedQuery for FindRooms {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, QueryContext { read, .. }: &QueryContext<'_>) -> Result<ListPage<Room>, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Room>, Stop> {
+        Restriction::PublicRooms.unless(who.rights.public_rooms)?;
         let wanted = self.wanted.to_lowercase();
         let range = KeyGroup::all::<at::RoomName>().range(read.space);
         let mut from = match &self.after {

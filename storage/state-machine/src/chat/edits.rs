@@ -25,6 +25,7 @@ use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq};
 use crate::limits::MESSAGE_REVISIONS_MAX;
+use crate::policy::quota;
 use crate::{fields, names};
 
 /// Replaces a message's text. The earlier text stays readable in the message's revisions.
@@ -193,6 +194,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
         let room = room_name;
         return Err(Refusal::TooManyEdits { room, seq, edits_max }.into());
     }
+    quota::charge_messages(context, 1, text.len())?;
     let revision = MessageRevisionRow {
         number,
         text: before,

@@ -31,6 +31,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::fields;
 use crate::ids::UserId;
+use crate::policy::quota::{self, Quota};
 
 pub const MESSAGE_FILES_MAX: usize = 10;
 /// How long a file is kept while no message or avatar refers to it, on the replicated clock.
@@ -113,6 +114,7 @@ impl Rules for AddFile {
             return Err(Refusal::UploadAgain.into());
         }
         let usage = usage_with(&read, user, file.content.bytes, self.quota_bytes)?;
+        quota::charge(context, Quota::Bytes, file.content.bytes)?;
         context.put(at::Usage { user }, &usage);
         contents::add_reference(context, file.content)?;
         let row = FileRow {
@@ -186,6 +188,10 @@ impl TypedQuery for CheckUpload {
             None => None,
         };
         let is_repeated = record.is_some_and(|record| record.expires_ms > self.now_ms.max(who.now_ms));
+        if !is_repeated {
+            // The size is 0 if it is not known yet.
+            quota::after(read, who, self.now_ms.max(who.now_ms), Quota::Bytes, self.bytes.max(1))?;
+        }
         let bytes = match is_repeated || who.is_root() {
             true => u64::MAX,
             false => self.quota_bytes - usage_with(read, user, self.bytes, self.quota_bytes)?.bytes + self.bytes,

@@ -6,7 +6,7 @@ use crate::accounts::blocks;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{Reader, ResolvedUser};
+use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
@@ -18,6 +18,7 @@ use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
 use crate::moderation::bans;
 use crate::names;
+use crate::policy::quota::{self, Quota};
 
 /// The maximum number of invitations per room, and also per user. Each of these lists is read or deleted in one step.
 pub const INVITATIONS_MAX: usize = 1000;
@@ -63,7 +64,7 @@ impl Rules for Invite {
         let read = context.read();
         let found = read.require_room(&context.caller, &room_name)?;
         let room = found.room;
-        let named = read.require_user(&user)?;
+        let named = read.require_user(&context.caller, &user)?;
         let now = read
             .row(at::Invitation { room, user: named.id })?
             .map(|invitation| invitation.rev);
@@ -95,32 +96,41 @@ impl Rules for Invite {
             return Ok(Applied::new(Changed));
         }
         bans::check_target(context, &room_name, &found, &named)?;
-        let ResolvedUser { id: user, .. } = named;
-        for group in [
-            KeyGroup::of::<at::Invitation>(room),
-            KeyGroup::of::<at::UserInvitation>(user),
-        ] {
-            let range = group.range(context.space);
-            if context
-                .state
-                .scan(&range.start, &range.end, false, INVITATIONS_MAX)?
-                .len()
-                == INVITATIONS_MAX
-            {
-                let invitations_max = INVITATIONS_MAX as u64;
-                return Err(Refusal::TooManyInvitations { invitations_max }.into());
-            }
-        }
-        let row = InvitationRow {
-            by: context.caller.name.clone(),
-            at_ms: context.wall_ms,
-            rev: context.rev,
-        };
-        context.put(at::Invitation { room, user }, &row);
-        context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
-        notify(context, user, room_name, true)?;
+        create(context, (room, room_name), named.id)?;
         Ok(Applied::new(Changed))
     }
+}
+
+/// Invites a user who is neither a member nor invited.
+pub(crate) fn create<V: View>(
+    context: &mut Context<'_, V>,
+    (room, room_name): (RoomId, String),
+    user: UserId,
+) -> Result<(), Stop> {
+    for group in [
+        KeyGroup::of::<at::Invitation>(room),
+        KeyGroup::of::<at::UserInvitation>(user),
+    ] {
+        let range = group.range(context.space);
+        if context
+            .state
+            .scan(&range.start, &range.end, false, INVITATIONS_MAX)?
+            .len()
+            == INVITATIONS_MAX
+        {
+            let invitations_max = INVITATIONS_MAX as u64;
+            return Err(Refusal::TooManyInvitations { invitations_max }.into());
+        }
+    }
+    let row = InvitationRow {
+        by: context.caller.name.clone(),
+        at_ms: context.wall_ms,
+        rev: context.rev,
+    };
+    context.put(at::Invitation { room, user }, &row);
+    context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
+    notify(context, user, room_name, true)?;
+    quota::charge(context, Quota::Invitations, 1)
 }
 
 /// Deletes an invitation that was accepted, declined or withdrawn. Returns false if the user was not invited.

@@ -17,7 +17,7 @@ use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
 use crate::engine::view::View;
-use crate::entity::{Member, Role, RoomKind, UserRole};
+use crate::entity::{Member, Role, RoomKind};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
@@ -25,6 +25,7 @@ use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::moderation::bans;
 use crate::names;
+use crate::policy::enforce::Restriction;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutMember {
@@ -52,7 +53,17 @@ impl Rules for PutMember {
 }
 
 impl Idempotent for PutMember {
-    fn to_record(Joined { member, created }: &Joined, _now_ms: u64) -> StoredResult {
+    fn to_record(
+        Joined {
+            member,
+            created,
+            invited,
+        }: &Joined,
+        _now_ms: u64,
+    ) -> StoredResult {
+        if invited.0 {
+            return StoredResult::Changed;
+        }
         StoredResult::Member {
             role: member.role,
             joined_at_ms: member.joined_at_ms,
@@ -63,6 +74,9 @@ impl Idempotent for PutMember {
     }
 
     fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Joined, Stop> {
+        if kept == StoredResult::Changed {
+            return Ok(only_invited(self.user.clone()));
+        }
         let StoredResult::Member {
             role,
             joined_at_ms,
@@ -73,7 +87,7 @@ impl Idempotent for PutMember {
         else {
             return Err(Refusal::KeyUsed.into());
         };
-        let called = now.read().user_named(&self.user)?;
+        let called = now.read().visible_user(now.who, &self.user)?;
         let member = Member {
             user: called.map_or_else(|| self.user.clone(), |user| user.name),
             role,
@@ -81,7 +95,11 @@ impl Idempotent for PutMember {
             joined_seq,
             rev,
         };
-        Ok(Joined { member, created })
+        Ok(Joined {
+            member,
+            created,
+            invited: Since(false),
+        })
     }
 }
 
@@ -243,23 +261,20 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     let read = context.read();
     let found = read.require_room(&context.caller, room_name)?;
     let room = found.room;
-    let ResolvedUser { id, name: user, .. } = read.require_user(&user)?;
+    let named = read.require_user(&context.caller, &user)?;
+    let (id, user) = (named.id, named.name.clone());
     let now = read.member(room, id, &user)?;
     let now_role = now.map(|member| member.role);
     let wanted = role.or(now_role).unwrap_or(Role::Member);
     let is_invited = now.is_none() && read.row(at::Invitation { room, user: id })?.is_some();
     let is_self = context.caller.id == id;
     RoomAccess::of(&read, &context.caller, room_name, &found)?.check_set_role(is_self, now_role, wanted, is_invited)?;
-    let added = (now.is_none() && !is_self).then(|| ResolvedUser {
-        id,
-        name: user.clone(),
-        role: UserRole::User,
-    });
-    if let Some(added) = &added {
+    let added = (now.is_none() && !is_self).then_some(&named);
+    if let Some(added) = added {
         blocks::check(&read, &context.caller, added)?;
     }
     context.check_conditions(now.map(|member| member.rev))?;
-    if let Some(added) = &added {
+    if let Some(added) = added {
         bans::check_target(context, room_name, &found, added)?;
     }
 
@@ -272,10 +287,18 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         return Ok(Applied::new(Joined {
             member: now.entity(user),
             created: false,
+            invited: Since(false),
         }));
     }
     if found.kind == RoomKind::Direct {
         return Err(fixed_members(room_name).into());
+    }
+    Restriction::GuestRole.unless(!named.is_guest || wanted == Role::Member)?;
+    if added.is_some() && !context.caller.rights.add_members {
+        if !is_invited {
+            invitations::create(context, (room, room_name.to_owned()), id)?;
+        }
+        return Ok(Applied::new(only_invited(user)));
     }
     let mut tail = read.tail(room)?;
     if now_role == Some(Role::Owner) {
@@ -324,7 +347,23 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     Ok(Applied::new(Joined {
         member: member.entity(user),
         created: now.is_none(),
+        invited: Since(false),
     }))
+}
+
+fn only_invited(user: String) -> Joined {
+    let member = Member {
+        user,
+        role: Role::Member,
+        joined_at_ms: 0,
+        joined_seq: Seq(0),
+        rev: Revision(0),
+    };
+    Joined {
+        member,
+        created: false,
+        invited: Since(true),
+    }
 }
 
 /// Returns the row of a new member, for whom all earlier messages count as read.
@@ -354,7 +393,7 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
     let read = context.read();
     let found = read.require_room(&context.caller, room_name)?;
     let room = found.room;
-    let ResolvedUser { id, name, .. } = read.require_user(user)?;
+    let ResolvedUser { id, name, .. } = read.require_user(&context.caller, user)?;
     let user = name.as_str();
     let is_self = context.caller.id == id;
     let Some(member) = read.member(room, id, user)? else {
@@ -426,8 +465,8 @@ pub(crate) fn end_membership<V: View>(
     Ok(())
 }
 
-/// If `leaving` is the room's last owner, makes the longest-standing other member an owner too. Only the first
-/// [`MEMBERSHIPS_ENDED_MAX`] members by name are considered. Returns how many members it has read.
+/// If `leaving` is the room's last owner, makes the longest-standing other member an owner too, guests aside. Only the
+/// first [`MEMBERSHIPS_ENDED_MAX`] members by name are considered. Returns how many members it has read.
 pub(crate) fn replace_last_owner<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -443,9 +482,16 @@ pub(crate) fn replace_last_owner<V: View>(
     let decoded = rows
         .iter()
         .map(|(key, value)| Ok((at::Member::decode(key)?.user, MemberRow::from_bytes(value)?)));
-    let members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
-    let others = members.into_iter().filter(|(name, _)| *name != leaving);
-    if let Some((user, mut member)) = others.min_by_key(|(_, row)| (row.joined_rev.0, row.joined_at_ms, row.user)) {
+    let mut members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
+    members.sort_by_key(|(_, row)| (row.joined_rev.0, row.joined_at_ms, row.user));
+    let mut successor = None;
+    for (name, row) in members {
+        if name != leaving && read.active_user(name)?.is_some_and(|user| !user.is_guest) {
+            successor = Some((name, row));
+            break;
+        }
+    }
+    if let Some((user, mut member)) = successor {
         (member.role, member.rev) = (Role::Owner, context.rev);
         (tail.owners, tail.rev) = (tail.owners + 1, context.rev);
         context.put(at::Member { room, user }, &member);

@@ -29,6 +29,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
+use crate::policy::quota;
 use crate::{fields, names};
 
 const KIND_DEFAULT: &str = "text";
@@ -219,7 +220,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     let mut sent = Vec::with_capacity(messages.len());
     // Users whose unread counts change in a way that clients cannot derive from the new messages.
     let mut recounted: BTreeSet<UserId> = BTreeSet::new();
-    let mut forwarded = 0;
+    let (mut forwarded, mut sent_bytes) = (0, 0);
     for message in messages {
         sent.push(send_one(
             context,
@@ -228,6 +229,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
             message,
             &mut recounted,
             &mut forwarded,
+            &mut sent_bytes,
         )?);
     }
     if !recounted.is_empty() {
@@ -239,6 +241,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
 
     let replayed = tail == before;
     if !replayed {
+        quota::charge_messages(context, tail.last_seq.0 - before.last_seq.0, sent_bytes)?;
         tail.rev = context.rev;
         context.put(at::RoomTail { room }, &tail);
         let first = Seq(before.last_seq.0 + 1);
@@ -319,6 +322,7 @@ fn send_one<V: View>(
     message: NewMessage,
     recounted: &mut BTreeSet<UserId>,
     forwarded: &mut u64,
+    sent_bytes: &mut usize,
 ) -> Result<StoredMessage, Stop> {
     let room = found.room;
     let (sender, present_name) = match message.sender {
@@ -415,6 +419,8 @@ fn send_one<V: View>(
         count: tail.count,
         files: Since(files::add_references(context, room, &message.files.0, forwarded)?),
     };
+    let texts = [&row.text, &row.attributes, &row.client_id, &row.mentions.0];
+    *sent_bytes += texts.into_iter().flatten().map(String::len).sum::<usize>() + row.files.0.len();
     context.put(at::Message { room, seq }, &row);
     Ok(StoredMessage {
         seq,

@@ -20,6 +20,7 @@ use crate::event::EventBody;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::moderation::bulk_redactions::Sender;
 use crate::names;
+use crate::policy::quota;
 
 /// The maximum number of different reactions to one message.
 pub const KEYS_MAX: usize = 100;
@@ -128,7 +129,7 @@ impl Rules for RemoveReaction {
         let user = match self.user {
             Sender::Id(id) => id,
             Sender::Name(name) if name == names::ROOT => UserId::ROOT,
-            Sender::Name(name) => read.require_user(&name)?.id,
+            Sender::Name(name) => read.require_user(&context.caller, &name)?.id,
         };
         let message = read.require_message(who, &found, &self.room, self.seq)?;
         RoomAccess::of(&read, who, &self.room, &found)?.check_remove_reaction(user == who.id)?;
@@ -148,6 +149,9 @@ fn set<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: String, the
     let is_mine = mine.keys.iter().position(|other| is_same(other, &key));
     if is_mine.is_some() == there {
         return Ok(());
+    }
+    if there {
+        quota::charge_messages(context, 1, key.len())?;
     }
     let index = counts.keys.iter().position(|(other, _)| is_same(other, &key));
     let (key, count) = if let Some(is_mine) = is_mine {

@@ -31,6 +31,8 @@ use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
 use crate::moderation::retention;
 use crate::moderation::retention::RetentionPatch;
+use crate::policy::enforce::{self, Restriction};
+use crate::policy::quota::{self, Quota};
 use crate::{fields, names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -272,6 +274,15 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
         members: others,
         attributes,
     } = command;
+    // Check the quota first, so that a caller who may create no rooms cannot find out which names are taken.
+    let quota = if kind == RoomKind::Direct {
+        Quota::DirectRooms
+    } else {
+        Quota::Rooms
+    };
+    Restriction::Guest.unless(!context.caller.is_guest || kind != RoomKind::Direct)?;
+    quota::charge(context, quota, 1)?;
+    enforce::check_lookups(&context.caller, others.len())?;
     let is_opaque = context.version >= OPAQUE_REFUSALS;
     // Refuse a reserved name before looking it up, which would show whether two users have a direct room.
     if is_opaque && direct::is_reserved(&name) {
@@ -296,7 +307,20 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     if context.version >= MODERATION && direct::is_reserved(&name) {
         return Err(Refusal::ReservedName { name }.into());
     }
-    let members = first_members(context, kind, others)?;
+    let mut members = first_members(context, kind, others)?;
+    let invited = match context.caller.rights.add_members || kind == RoomKind::Direct {
+        true => Vec::new(),
+        false => members.split_off(1),
+    };
+    // Check the invitations together, so that a list that can never fit is not told to try again.
+    let count = invited.len() as u64;
+    quota::after(
+        &context.read(),
+        &context.caller,
+        context.now_ms(),
+        Quota::Invitations,
+        count,
+    )?;
 
     let beginning = NewRoom {
         name,
@@ -304,7 +328,11 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
         title,
         attributes,
     };
-    Ok(Applied::new(insert(context, beginning, &members)?))
+    let room = insert(context, beginning, &members)?;
+    for (_, user, _) in invited {
+        invitations::create(context, (room.id, room.room.clone()), user)?;
+    }
+    Ok(Applied::new(room))
 }
 
 /// The properties of a new room.
@@ -393,7 +421,7 @@ fn first_members<V: View>(
         members.push((context.caller.name.clone(), context.caller.id, Role::Owner));
     }
     for name in others {
-        let Some(ResolvedUser { id, name, .. }) = context.read().active_user(&name)? else {
+        let Some(ResolvedUser { id, name, .. }) = context.read().visible_user(&context.caller, &name)? else {
             return Err(Refusal::UnknownMember { user: name }.into());
         };
         // Two names may belong to the same user.
@@ -429,6 +457,9 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
         }
     })?;
     let room = found.room;
+    if matches!(retention, Patch::Set(_)) {
+        check_may_delete(context, &found)?;
+    }
     if found.kind == RoomKind::Direct && join != Patch::Keep {
         return Err(Refusal::FixedMembers { room: name }.into());
     }
@@ -461,7 +492,9 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
 
 /// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
-    let RoomNameRow { room, .. } = authorize(context, name, |caller| caller.check_delete())?;
+    let found = authorize(context, name, |caller| caller.check_delete())?;
+    check_may_delete(context, &found)?;
+    let room = found.room;
     // Clean up at most `MEMBERSHIPS_ENDED_MAX` members. Any further members keep this room in their index of rooms.
     // Readers skip those index rows, because the room id no longer exists.
     let members = KeyGroup::of::<at::Member>(room).range(context.space);
@@ -489,6 +522,11 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<D
     changes::record_deleted_room(context, name);
     context.emit(room, EventBody::RoomDeleted);
     Ok(Applied::new(Deleted))
+}
+
+/// Refuses to delete the messages of a direct room if the policy forbids it.
+fn check_may_delete<V: View>(context: &Context<'_, V>, room: &RoomNameRow) -> Result<(), Stop> {
+    Restriction::DeleteDirectRoom.unless(room.kind != RoomKind::Direct || context.caller.rights.delete_direct_rooms)
 }
 
 /// Returns the named room, if the caller passes `check` and the request's conditions hold.

@@ -56,7 +56,7 @@ impl TypedQuery for GetScope {
         let sender = match self.sender.as_deref() {
             None => None,
             Some(names::ROOT) => Some(UserId::ROOT),
-            Some(name) => Some(read.require_user(name)?.id),
+            Some(name) => Some(read.require_user(who, name)?.id),
         };
         let rooms = match &self.room {
             Some(name) => {

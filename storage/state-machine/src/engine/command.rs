@@ -9,7 +9,7 @@ use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, Unlink
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::accounts::user_data::PutData;
-use crate::accounts::users::{CreateUser, DeleteUser, UpdateUser};
+use crate::accounts::users::{CreateUser, DeleteUser, UpdateGuest, UpdateUser};
 use crate::bus::consumers::{
     DeleteQueue, PutGroup, QueueInfo, Requeue, Requeued, SettleDeliveries, TakeDeliveries, Taken,
 };
@@ -51,6 +51,7 @@ use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
 use crate::moderation::reports::{CloseReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
+use crate::policy::{Policy, UpdatePolicy};
 
 /// The two clocks of an entry, stamped by the leader that proposes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -377,4 +378,6 @@ commands! {
     DeleteIncoming -> Deleted, keyed;
     RemoveReaction -> Changed, keyed;
     ContinueCleanup -> Swept, once;
+    UpdatePolicy -> Box<Policy>, keyed;
+    UpdateGuest -> User, keyed;
 }

@@ -43,6 +43,8 @@ use crate::moderation::former_accounts::{
 };
 use crate::moderation::reports::{ReportRow, ReportedRow};
 use crate::moderation::retention::{HourRow, RetentionIndexRow};
+use crate::policy::Policy as PolicyRow;
+use crate::policy::quota::QuotaRow;
 
 /// A row key, with the type of the row that is stored under it.
 pub(crate) trait RowKey<'a>: Copy + Debug {
@@ -165,6 +167,8 @@ keys! {
     Auditors {} = 0x05, AuditorsRow = 135, Nothing;
     /// The revision after which the index of the journal by kind of change is complete.
     KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
+    /// The policy. The row is absent until an admin chooses one.
+    Policy {} = 0x07, PolicyRow = 215, Nothing;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, Nothing;
@@ -214,6 +218,8 @@ keys! {
     Predecessors { user: UserId } = 0xb5, PredecessorsRow = 213, User;
     /// The latest account that has this user as a predecessor.
     Successor { user: UserId } = 0xb6, SuccessorRow = 214, Nothing;
+    /// What the user has used of the limits of the policy.
+    Quota { user: UserId } = 0xb7, QuotaRow = 216, User;
 
     /// The position up to which a node has taken responsibility for sending push notifications.
     Notifier {} = 0x80, NotifierRow = 160, Nothing;

@@ -17,6 +17,7 @@ use crate::entity::{Message, Role, RoomKind, UserRole};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::moderation::bans;
 use crate::names;
+use crate::policy::{self, Rights, enforce};
 
 /// Reads the rows of one space.
 pub(crate) struct Reader<'a, V: View + ?Sized> {
@@ -32,6 +33,9 @@ pub(crate) struct AuthenticatedCaller {
     /// The session of the request, if the caller used a session token.
     pub(crate) session: Option<(TokenHash, Revision)>,
     pub(crate) role: UserRole,
+    pub(crate) is_guest: bool,
+    /// What the policy allows the caller.
+    pub(crate) rights: Rights,
     /// The time of the request, on the replicated clock.
     pub(crate) now_ms: u64,
     /// Set if the caller got access to a room only by being an admin. The audit records this.
@@ -45,16 +49,31 @@ pub(crate) struct ResolvedUser {
     /// The user's current name, under which rooms list their members.
     pub(crate) name: String,
     pub(crate) role: UserRole,
+    pub(crate) is_guest: bool,
+}
+
+impl ResolvedUser {
+    pub(crate) fn of(id: UserId, row: UserRow) -> Self {
+        let (name, role, is_guest) = (row.name, row.role.0, row.is_guest.0);
+        Self {
+            id,
+            name,
+            role,
+            is_guest,
+        }
+    }
 }
 
 impl AuthenticatedCaller {
-    /// Creates a caller without a session.
+    /// Creates a caller without a session, whom the policy does not restrict.
     pub(crate) fn new(id: UserId, name: String) -> Self {
         Self {
             id,
             name,
             session: None,
             role: UserRole::User,
+            is_guest: false,
+            rights: Rights::ALL,
             now_ms: 0,
             used_admin_access: Cell::new(false),
         }
@@ -127,11 +146,21 @@ impl<V: View + ?Sized> Reader<'_, V> {
             return Ok(None);
         };
         let id = row.user;
-        let (name, role, is_deleting) = match row.former.0 {
-            true => self.user(id).map(|user| (user.name, user.role.0, user.is_deleting.0))?,
-            false => (name.to_owned(), row.role.0, row.is_deleting.0),
-        };
-        Ok(Some((ResolvedUser { id, name, role }, is_deleting)))
+        if row.former.0 {
+            let user = self.user(id)?;
+            let is_deleting = user.is_deleting.0;
+            return Ok(Some((ResolvedUser::of(id, user), is_deleting)));
+        }
+        let (name, role, is_guest) = (name.to_owned(), row.role.0, row.is_guest.0);
+        Ok(Some((
+            ResolvedUser {
+                id,
+                name,
+                role,
+                is_guest,
+            },
+            row.is_deleting.0,
+        )))
     }
 
     pub(crate) fn user(&self, user: UserId) -> Result<UserRow, Fatal> {
@@ -170,11 +199,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
             }),
             Caller::Session(token) => self.authenticate_session(*token, now_ms),
             Caller::User(name) => match self.active_user(name)? {
-                Some(ResolvedUser { id, name, role }) => Ok(AuthenticatedCaller {
-                    role,
-                    now_ms,
-                    ..AuthenticatedCaller::new(id, name)
-                }),
+                Some(user) => Ok(self.caller_of(user, now_ms)?),
                 None => Err(Refusal::UnknownCaller { user: name.clone() }.into()),
             },
         }
@@ -187,15 +212,35 @@ impl<V: View + ?Sized> Reader<'_, V> {
             return Err(Refusal::NoSession.into());
         };
         // The user exists, because deleting a user ends their sessions.
-        let user = self.user(session.user)?;
+        let user = ResolvedUser::of(session.user, self.user(session.user)?);
         Ok(AuthenticatedCaller {
-            id: session.user,
-            name: user.name,
             session: Some((token, session.began)),
-            role: user.role.0,
-            now_ms,
-            used_admin_access: Cell::new(false),
+            ..self.caller_of(user, now_ms)?
         })
+    }
+
+    /// Returns a user as a caller without a session, with the rights that the policy gives them.
+    pub(crate) fn caller_of(&self, user: ResolvedUser, now_ms: u64) -> Result<AuthenticatedCaller, Fatal> {
+        let ResolvedUser {
+            id,
+            name,
+            role,
+            is_guest,
+        } = user;
+        Ok(AuthenticatedCaller {
+            role,
+            is_guest,
+            rights: policy::rights_of(self, role, is_guest)?,
+            now_ms,
+            ..AuthenticatedCaller::new(id, name)
+        })
+    }
+
+    /// Like [`Self::caller_of`], by id. `None` if the user was deleted.
+    pub(crate) fn caller_by_id(&self, user: UserId, now_ms: u64) -> Result<Option<AuthenticatedCaller>, Fatal> {
+        let row = self.row(at::User { user })?;
+        row.map(|row| self.caller_of(ResolvedUser::of(user, row), now_ms))
+            .transpose()
     }
 
     /// Returns the message that a request names, or refuses with 404.
@@ -273,10 +318,18 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Returns the user that a request names, or refuses with 404.
-    pub(crate) fn require_user(&self, name: &str) -> Result<ResolvedUser, Stop> {
+    pub(crate) fn require_user(&self, who: &AuthenticatedCaller, name: &str) -> Result<ResolvedUser, Stop> {
         Ok(self
-            .active_user(name)?
+            .visible_user(who, name)?
             .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
+    }
+
+    /// Finds the user that a request names, unless the policy hides that user from the caller.
+    pub(crate) fn visible_user(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
+        Ok(match self.active_user(name)? {
+            Some(user) if enforce::may_find(self, who, user.id)? => Some(user),
+            _ => None,
+        })
     }
 
     /// Returns the room that a request names, or refuses with 404.
@@ -297,7 +350,8 @@ impl<V: View + ?Sized> Reader<'_, V> {
             && direct::is_reserved(name)
             && self.member(room.room, who.id, &who.name)?.is_none()
             && self.version()? >= OPAQUE_REFUSALS;
-        Ok((!is_secret).then_some(room))
+        let is_open_to_all = room.kind == RoomKind::Public || room.is_open();
+        Ok((!is_secret && enforce::may_find_room(self, who, room.room, is_open_to_all)?).then_some(room))
     }
 
     /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
@@ -306,7 +360,9 @@ impl<V: View + ?Sized> Reader<'_, V> {
         if who.is_admin() {
             return Ok(Some(Role::Owner));
         }
-        Ok(self.member(room, who.id, &who.name)?.map(|member| member.role))
+        let member = self.member(room, who.id, &who.name)?;
+        // A user who becomes a guest keeps the stored role in their direct rooms.
+        Ok(member.map(|member| if who.is_guest { Role::Member } else { member.role }))
     }
 
     /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
@@ -318,7 +374,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
         room: &RoomNameRow,
     ) -> Result<(), Stop> {
         bans::check(self, who, name, room)?;
-        if room.kind == RoomKind::Public {
+        if room.kind == RoomKind::Public && who.rights.public_rooms {
             return Ok(());
         }
         if who.is_admin() {

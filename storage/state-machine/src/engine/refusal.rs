@@ -12,6 +12,8 @@ use crate::bus::txn::operation_name;
 use crate::chat::files::FileId;
 use crate::engine::rejection::{Code, Rejection};
 use crate::ids::{FencingToken, Position, Revision, Seq};
+use crate::policy::enforce::Restriction;
+use crate::policy::quota::Quota;
 
 /// A reason for a refusal. It is stored, so tags are never reused, the fields of a kind never change, and new kinds go
 /// at the end.
@@ -353,6 +355,21 @@ pub enum Refusal {
     Queue(QueueRefusal),
     /// Too many banned or blocked accounts have had the name or the identity of a new user.
     TooManyFormerAccounts,
+    Restricted(Restriction),
+    /// The request alone exceeds a limit of the policy.
+    BeyondQuota {
+        quota: Quota,
+        limit: u64,
+    },
+    /// This refusal is never stored, so that the request can be repeated with its idempotency key.
+    QuotaUsed {
+        quota: Quota,
+        limit: u64,
+        wait_s: u64,
+    },
+    GuestWithRole {
+        room: String,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -402,6 +419,7 @@ pub enum PrivilegedAction {
     LinkUnprovenIdentity,
     WriteAudit,
     Notify,
+    Policy,
 }
 
 impl Refusal {
@@ -442,6 +460,8 @@ impl Refusal {
             | Refusal::Blocked { .. }
             | Refusal::FileForbidden { .. }
             | Refusal::BusForbidden
+            | Refusal::Restricted(_)
+            | Refusal::BeyondQuota { .. }
             | Refusal::CandidateOfAnother { .. }
             | Refusal::LockOfAnother { .. } => Code::Forbidden,
             Refusal::UserExists { .. } | Refusal::RoomExists { .. } => Code::AlreadyExists,
@@ -458,6 +478,7 @@ impl Refusal {
             | Refusal::TooMuchData { .. }
             | Refusal::LastAdmin { .. }
             | Refusal::TooManyNames { .. }
+            | Refusal::GuestWithRole { .. }
             | Refusal::TooManyFormerAccounts
             | Refusal::IsBanned { .. }
             | Refusal::TooManyInvitations { .. }
@@ -494,6 +515,7 @@ impl Refusal {
             Refusal::LockLost { .. } | Refusal::LockBroken { .. } => Code::LockLost,
             Refusal::TooManyWaiters { .. }
             | Refusal::TooManyLocks { .. }
+            | Refusal::QuotaUsed { .. }
             | Refusal::TooManyInstances { .. }
             | Refusal::TooManyCandidates { .. } => Code::RateLimited,
             Refusal::InOperation { refusal, .. } => refusal.code(),
@@ -542,6 +564,9 @@ impl Refusal {
             Refusal::UploadAgain => "the file was not stored: upload it again with a new Idempotency-Key".to_owned(),
             Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another user an admin first"),
             Refusal::OnlySelfOrAdmin { user } => format!("only \"{user}\", admins and root may do this"),
+            Refusal::GuestWithRole { room } => {
+                format!("a guest can only be a plain member: first lower the user's role in the room \"{room}\"")
+            }
             Refusal::TooManyNames { user, names_max } => {
                 format!(
                     "\"{user}\" has reached the limit of {names_max} former names, and can only be renamed to one of \
@@ -680,6 +705,16 @@ impl Refusal {
             Refusal::TooManyFormerAccounts => {
                 "too many deleted users with this name or identity were banned or blocked: use another".to_owned()
             }
+            Refusal::Restricted(restriction) => restriction.text().to_owned(),
+            Refusal::BeyondQuota { quota, limit: 0 } => format!("the policy allows you no {}", quota.unit().0),
+            Refusal::BeyondQuota { quota, limit } => {
+                let (what, period) = quota.unit();
+                format!("this request exceeds the limit on {what}, which is {limit} a {period}")
+            }
+            Refusal::QuotaUsed { quota, limit, wait_s } => {
+                let (what, period) = quota.unit();
+                format!("you have reached the limit on {what}, which is {limit} a {period}: try again in {wait_s} s")
+            }
             older => format_1::text(older),
         }
     }
@@ -752,6 +787,7 @@ impl PrivilegedAction {
                 "only admins and root may link an identity without a token that proves it"
             }
             PrivilegedAction::WriteAudit => "only a node may write to the audit",
+            PrivilegedAction::Policy => "only admins and root may see or change the policy, or say who is a guest",
             PrivilegedAction::Notify => "only a node may send notifications",
         }
     }
@@ -759,6 +795,10 @@ impl PrivilegedAction {
 
 impl From<Refusal> for Rejection {
     fn from(refusal: Refusal) -> Self {
-        Rejection::new(refusal.code(), refusal.text())
+        let mut rejection = Rejection::new(refusal.code(), refusal.text());
+        if let Refusal::QuotaUsed { wait_s, .. } = refusal {
+            rejection.quota_wait_s.0 = Some(wait_s);
+        }
+        rejection
     }
 }

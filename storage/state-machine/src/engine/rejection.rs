@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::engine::codec::Since;
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 
 /// A refusal as the caller receives it. It depends only on the Raft log, so it is the same on every replica. A refused
@@ -12,6 +13,8 @@ pub struct Rejection {
     pub code: Code,
     /// A human-readable description of what was refused.
     pub detail: String,
+    /// If a quota of the policy is used up, the seconds until it is renewed.
+    pub quota_wait_s: Since<5, Option<u64>>,
 }
 
 /// The part of a refusal that programs branch on. Stored variant tags are never reused.
@@ -56,6 +59,7 @@ impl Rejection {
         Self {
             code,
             detail: detail.into(),
+            quota_wait_s: Since(None),
         }
     }
 }

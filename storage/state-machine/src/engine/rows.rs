@@ -81,6 +81,7 @@ pub(crate) struct UserRow {
     pub(crate) avatar: Since<4, Option<String>>,
     /// True while the leader deletes the user in steps. The user can no longer act.
     pub(crate) is_deleting: Since<5, bool>,
+    pub(crate) is_guest: Since<5, bool>,
 }
 
 impl UserRow {
@@ -95,6 +96,7 @@ impl UserRow {
             rev: self.rev,
             role: self.role,
             avatar: self.avatar,
+            guest: self.is_guest,
         }
     }
 }
@@ -106,8 +108,9 @@ pub(crate) struct UserNameRow {
     pub(crate) role: Since<4, UserRole>,
     /// True if this is a former name. `UserRow` has the current one.
     pub(crate) former: Since<4, bool>,
-    /// A copy of the field in `UserRow`.
+    /// Copies of the fields in `UserRow`.
     pub(crate) is_deleting: Since<5, bool>,
+    pub(crate) is_guest: Since<5, bool>,
 }
 
 /// An entry in the index of a user's former names.

@@ -167,7 +167,7 @@ fn unauthenticated_actor<V: View>(
         }),
     };
     let named = name.map_or(Ok(None), |name| read.user_named(name))?;
-    Ok(named.map(|ResolvedUser { id, name, role }| Actor { id, name, role }))
+    Ok(named.map(|ResolvedUser { id, name, role, .. }| Actor { id, name, role }))
 }
 
 /// Returns whether any node exports the audit.

@@ -367,7 +367,8 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         | Touched::Left { .. }
         | Touched::Unread { .. }
         | Touched::Audit
-        | Touched::Queues => return None,
+        | Touched::Queues
+        | Touched::Policy => return None,
     })
 }
 

@@ -107,6 +107,8 @@ pub enum Touched {
     },
     /// A group or a hook was created, changed or deleted.
     Queues,
+    /// The policy changed.
+    Policy,
 }
 
 /// Writes the journal row for a log entry. Call it once per entry, after the entry's last command.

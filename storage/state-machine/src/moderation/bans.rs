@@ -77,7 +77,7 @@ impl Rules for BanUser {
         let read = context.read();
         let found = read.require_room(&context.caller, &room_name)?;
         let room = found.room;
-        let ResolvedUser { id: user, name, .. } = read.require_user(&user)?;
+        let ResolvedUser { id: user, name, .. } = read.require_user(&context.caller, &user)?;
         let member = read.member(room, user, &name)?;
         let now = bans_of(&read, room, user)?;
         RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_ban(member.map(|member| member.role))?;

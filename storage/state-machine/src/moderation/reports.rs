@@ -14,6 +14,7 @@ use crate::engine::view::View;
 use crate::entity::Message;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq};
+use crate::policy::quota;
 use crate::{fields, names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -67,6 +68,11 @@ impl Rules for ReportMessage {
         let (room, user) = (found.room, context.caller.id);
         let key = at::Reported { room, seq, user };
         if read.row(key)?.is_none() {
+            let copied = [&message.text, &message.attributes]
+                .into_iter()
+                .flatten()
+                .map(String::len);
+            quota::charge_messages(context, 1, reason.len() + copied.sum::<usize>())?;
             let row = ReportRow {
                 room,
                 room_name,

@@ -131,16 +131,16 @@ fn a_send_costs_the_same_in_a_long_room() {
                 .response
                 .is_ok()
         );
-        // The send reads seven rows: the store's counters, the cluster version, the caller, the room, the membership,
-        // the room's counters and the client id.
-        assert_eq!((counting.gets.get(), counting.pairs.get()), (7, 0));
+        // The send reads eight rows: the store's counters, the cluster version, the caller, the policy, the room, the
+        // membership, the room's counters and the client id.
+        assert_eq!((counting.gets.get(), counting.pairs.get()), (8, 0));
         // A second send in the same entry reads only its client id from the base view.
         let mut second = send(caller, 1);
         if let Command::SendMessages(SendMessages { messages, .. }) = &mut second.command {
             messages[0].client_id = Some("other".to_owned());
         }
         apply(&mut state, EntryMeta::default(), second).unwrap();
-        assert_eq!((counting.gets.get(), counting.pairs.get()), (8, 0));
+        assert_eq!((counting.gets.get(), counting.pairs.get()), (9, 0));
         // The two sends write the store's counters and the room's counters once, and a message and a client id each.
         assert_eq!(state.into_changes().len(), 6);
     }

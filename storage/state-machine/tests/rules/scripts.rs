@@ -56,6 +56,7 @@ scripts! {
     files
     former_accounts
     grants
+    guests
     history
     hooks
     idempotency
@@ -73,6 +74,8 @@ scripts! {
     outsiders
     passwords
     pins
+    policy
+    quotas
     reaction_removal
     reactions
     receipts

@@ -46,7 +46,9 @@ pub(crate) fn response(response: &Response) -> String {
     match response {
         Response::User(user) => self::user(user),
         Response::Room(room) => self::room(room),
-        Response::Member(Joined { member, created }) => {
+        Response::Policy(policy) => self::policy(policy),
+        Response::Member(Joined { member, invited, .. }) if invited.0 => format!("invited {}", member.user),
+        Response::Member(Joined { member, created, .. }) => {
             format!("{} {}", if *created { "joined" } else { "is" }, self::member(member))
         }
         Response::Deleted(Deleted) => "deleted".to_owned(),
@@ -258,7 +260,7 @@ pub(crate) fn quoted(text: &str) -> String {
     }
 }
 
-fn refused(Rejection { code, detail }: &Rejection) -> String {
+fn refused(Rejection { code, detail, .. }: &Rejection) -> String {
     format!("refused {code:?}: {detail}")
 }
 
@@ -281,6 +283,9 @@ pub(crate) fn user(user: &User) -> String {
     optional(&mut line, "avatar", user.avatar.0.as_ref());
     if user.role.0 != quorate_state_machine::UserRole::User {
         write!(line, " role={:?}", user.role.0).unwrap();
+    }
+    if user.guest.0 {
+        line.push_str(" guest");
     }
     line
 }
@@ -424,4 +429,13 @@ pub(crate) fn record((position, at_ms, record): &(Position, u64, Record)) -> Str
     );
     optional(&mut line, "times", Some(times).filter(|times| **times != 1));
     line
+}
+
+pub(crate) fn policy(policy: &quorate_state_machine::policy::Policy) -> String {
+    format!(
+        "policy preset={:?} guest_issuers={:?} rev={}",
+        policy.preset(),
+        policy.guest_issuers,
+        policy.rev
+    )
 }

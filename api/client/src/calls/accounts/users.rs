@@ -49,6 +49,9 @@ pub struct User {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Avatar>")]
     pub avatar: Option<String>,
+    /// Whether the policy's rights of guests apply. It is absent if they do not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guest: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -88,6 +91,9 @@ pub struct Me {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub session: Option<u64>,
     pub role: UserRole,
+    /// Whether the policy's rights of guests apply. It is absent if they do not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guest: bool,
 }
 
 impl Client {

@@ -349,6 +349,9 @@ export class Chat extends Store {
   }
 
   #applyEvent(event: FeedEvent): void {
+    if (event.event === "member") {
+      this.#people.forgetMissing();
+    }
     switch (event.event) {
       case "invitation":
         this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);

@@ -64,6 +64,17 @@ export class People {
     this.#changed();
   }
 
+  /** Forgets which users were not found. The policy may have hidden them until they shared a room with the user. */
+  forgetMissing(): void {
+    const missing = [...this.#profiles.values()].filter(({ user, isStale }) => user === undefined && !isStale);
+    for (const profile of missing) {
+      profile.isStale = true;
+    }
+    if (missing.length > 0) {
+      this.#changed();
+    }
+  }
+
   applyPresence(presence: Presence): void {
     this.#presence.set(presence.user, presence);
     this.#changed();

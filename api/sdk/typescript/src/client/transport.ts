@@ -124,7 +124,7 @@ export class Transport {
       if (pauseMs >= leftMs) {
         throw new QuorateError({
           ...last,
-          detail: `no answer within ${deadlineMs / 1000} s: ${last.detail}`,
+          detail: last.cause === "quota" ? last.detail : `no answer within ${deadlineMs / 1000} s: ${last.detail}`,
           outcome: uncertain ? "unknown" : "not_applied",
         });
       }

@@ -377,6 +377,7 @@ impl Index {
             | Touched::Report { .. }
             | Touched::Named { .. }
             | Touched::Queues
+            | Touched::Policy
             | Touched::Audit => {}
         }
     }

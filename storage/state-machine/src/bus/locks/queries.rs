@@ -13,6 +13,7 @@ use crate::entity::{Lock, LockHolder, LockWait, LockWaiter};
 use crate::ids::{LockId, Revision, SpaceId};
 use crate::limits::LOCK_WAITERS_LISTED_MAX;
 use crate::names;
+use crate::policy::enforce;
 
 /// A [`Lock`] with its shared holders, and the details of the last time that it was forcibly taken from its holders.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +46,7 @@ impl TypedQuery for GetFullLock {
     }
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<FullLock, Stop> {
+        enforce::check_locks(&state.who)?;
         named(state, &self.lock)
     }
 }
@@ -69,6 +71,7 @@ impl TypedQuery for ListFullLocks {
     }
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<ListPage<FullLock>, Stop> {
+        enforce::check_locks(&state.who)?;
         Ok(page(state, self.after.as_deref(), self.limit)?)
     }
 }
@@ -90,6 +93,7 @@ impl TypedQuery for GetLock {
     }
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<Lock, Stop> {
+        enforce::check_locks(&state.who)?;
         Ok(named(state, &self.lock)?.lock)
     }
 }
@@ -114,6 +118,7 @@ impl TypedQuery for ListLocks {
     }
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<ListPage<Lock>, Stop> {
+        enforce::check_locks(&state.who)?;
         let ListPage { items, next } = page(state, self.after.as_deref(), self.limit)?;
         let items = items.into_iter().map(|full| full.lock).collect();
         Ok(ListPage { items, next })

@@ -45,17 +45,10 @@ impl TypedQuery for GetFile {
         let other = match self.on_behalf_of.filter(|_| who.is_root()) {
             None => None,
             Some(UserId::ROOT) => Some(who.clone()),
-            Some(id) => {
-                let user = read
-                    .row(at::User { user: id })?
-                    .ok_or(Refusal::FileForbidden { file })?;
-                Some(AuthenticatedCaller {
-                    id,
-                    name: user.name,
-                    role: user.role.0,
-                    ..who.clone()
-                })
-            }
+            Some(id) => Some(
+                read.caller_by_id(id, who.now_ms)?
+                    .ok_or(Refusal::FileForbidden { file })?,
+            ),
         };
         let who = other.as_ref().unwrap_or(who);
         if !may_read(read, who, &row)? {

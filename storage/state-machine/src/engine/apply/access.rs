@@ -30,10 +30,11 @@ use crate::moderation::bans;
 /// The caller's rights in one room.
 pub(crate) struct RoomAccess<'a> {
     name: &'a str,
-    kind: RoomKind,
+    /// Whether the caller may read and write without being a member.
+    is_public: bool,
     /// `None` for a non-member. Root and admins count as owners.
     role: Option<Role>,
-    /// Whether any user may join without an invitation.
+    /// Whether the caller may join without an invitation.
     is_open: bool,
     /// Whether the caller has no rights over what others have written, whatever their role.
     is_peer: bool,
@@ -54,7 +55,7 @@ impl<'a> RoomAccess<'a> {
             room.kind == RoomKind::Direct && role.is_some() && !who.is_admin() && read.version()? >= DIRECT_ROOM_RIGHTS;
         Ok(Self {
             name,
-            kind: room.kind,
+            is_public: room.kind == RoomKind::Public && who.rights.public_rooms,
             role,
             is_peer,
             blocked_by: if is_peer {
@@ -62,7 +63,7 @@ impl<'a> RoomAccess<'a> {
             } else {
                 None
             },
-            is_open: room.is_open(),
+            is_open: room.is_open() && who.rights.public_rooms,
         })
     }
 
@@ -159,7 +160,7 @@ impl<'a> RoomAccess<'a> {
 
     /// Returns whether the caller may read the room and write to it.
     fn can_read_and_write(&self) -> bool {
-        self.kind == RoomKind::Public || self.role.is_some()
+        self.is_public || self.role.is_some()
     }
 
     /// Refuses unless `allowed`. A non-member of a private room gets `NotAMember`, and other callers get `NotAllowed`.
@@ -169,7 +170,7 @@ impl<'a> RoomAccess<'a> {
             Err(Refusal::Blocked { user: user.clone() }.into())
         } else if allowed {
             Ok(())
-        } else if self.role.is_none() && self.kind != RoomKind::Public {
+        } else if self.role.is_none() && !self.is_public {
             Err(Refusal::NotAMember { room: room() }.into())
         } else {
             Err(Refusal::NotAllowed { rule, room: room() }.into())

@@ -18,6 +18,7 @@ use crate::engine::view::{Overlay, View};
 use crate::event::{Event, EventBody, Topic};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, SpaceId};
+use crate::policy::enforce;
 
 pub(crate) struct Context<'a, V: View> {
     pub(crate) state: &'a mut Overlay<V>,
@@ -135,13 +136,14 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Runs a command if the cluster version allows it. It is not enough that this build knows the command, because all
+    /// Runs a command if the cluster version and the policy allow it. It is not enough that this build knows the command, because all
     /// nodes must decide the same. If `keep` is true, the result includes the value to store under the idempotency key.
     pub(crate) fn run(&mut self, command: Command, keep: bool) -> Result<AppliedAny, Stop> {
         let (needed, version) = (command.traits().since, self.version);
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());
         }
+        enforce::check_command(&self.caller, &command)?;
         command.apply(self, keep)
     }
 

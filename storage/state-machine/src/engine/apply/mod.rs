@@ -12,6 +12,7 @@
 //!   no revision and writes nothing. Its result is still recorded if it has an idempotency key. A heartbeat takes no
 //!   revision either, but writes its expiry time and the clock.
 //! - A refusal reports the first failed check, in the contract's order: 400, 401, replay, 404, 403, 412, 409, 422.
+//!   The policy's 403 for a whole kind of command comes before 404, and its quotas are checked last.
 
 mod access;
 mod check;
@@ -34,6 +35,7 @@ pub(crate) use rules::{Idempotent, ReplayContext, Rules};
 use crate::engine::command::{Command, EntryMeta, Envelope};
 use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
+use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, split_fatal};
 use crate::engine::rows::{Row, StoredResult, SystemRow};
 use crate::engine::version::{AUDIT, MODERATION};
@@ -145,6 +147,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
     }
 
+    let ticket = ticket.filter(|_| !matches!(result, Err(Refusal::QuotaUsed { .. })));
     let keyed = ticket.is_some();
     if changed || keyed {
         dedup::sweep(state, space, &mut system)?;

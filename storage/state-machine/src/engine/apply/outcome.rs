@@ -9,13 +9,14 @@ use crate::bus::records::Record;
 use crate::bus::services::Instance;
 use crate::bus::txn::Transacted;
 use crate::chat::files::File;
-use crate::engine::codec::{self, DecodeError, Kind};
+use crate::engine::codec::{self, DecodeError, Kind, Since};
 use crate::engine::rejection::Rejection;
 use crate::entity::{Member, Message, Room, User};
 use crate::event::{Event, Topic};
 use crate::feeds::changes;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, FencingToken, LockId, Revision, Seq};
+use crate::policy::Policy;
 
 /// The result of one command. It is sent back to the node that received the request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,6 +90,7 @@ responses! {
     Taken(Taken),
     Requeued(Requeued),
     Incoming(Incoming),
+    Policy(Box<Policy>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -96,6 +98,9 @@ pub struct Joined {
     pub member: Member,
     /// Whether the user was not a member before.
     pub created: bool,
+    /// Whether the user was only invited, because the policy does not let the caller add members. `member` then has no
+    /// revision.
+    pub invited: Since<5, bool>,
 }
 
 /// The response to a successful deletion.

@@ -207,6 +207,7 @@ fn rows() {
             role: Since(UserRole::User),
             avatar: Since(None),
             is_deleting: Since::default(),
+            is_guest: Since::default(),
         },
         "1101016101410101650001027b7dfc7011010002",
     );
@@ -216,6 +217,7 @@ fn rows() {
             role: Since(UserRole::User),
             former: Since(false),
             is_deleting: Since::default(),
+            is_guest: Since::default(),
         },
         "120103",
     );
@@ -225,6 +227,7 @@ fn rows() {
             role: Since(UserRole::Admin),
             former: Since(false),
             is_deleting: Since::default(),
+            is_guest: Since::default(),
         },
         "1204030200",
     );
@@ -849,6 +852,7 @@ fn outcomes() {
         role: Since(UserRole::User),
         avatar: Since(None),
         is_deleting: Since::default(),
+        is_guest: Since::default(),
     };
     let room = RoomRow {
         name: name(),
@@ -872,6 +876,7 @@ fn outcomes() {
         ),
         (
             Ok(Response::Member(Joined {
+                invited: Since(false),
                 member: member(false).entity(name()),
                 created: true,
             })),

@@ -3,6 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::identities::Identity;
+use crate::accounts::users::UpdateUser;
 use crate::bus::consumers::QueueKind;
 use crate::chat::messages::NewMessage;
 use crate::engine::command::{Command, Patch};
@@ -78,6 +79,7 @@ actions! {
     AddIncoming = "incoming.add";
     DeleteIncoming = "incoming.delete";
     RemoveReaction = "reaction.remove";
+    UpdatePolicy = "policy.update";
 }
 
 /// A detail of an audited action. Tags are never reused.
@@ -116,6 +118,7 @@ pub enum Field {
     Title,
     Join,
     Retention,
+    Guest,
 }
 
 impl Field {
@@ -130,6 +133,7 @@ impl Field {
             Field::Title => "title",
             Field::Join => "join",
             Field::Retention => "retention",
+            Field::Guest => "guest",
         }
     }
 }
@@ -149,19 +153,9 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
     let either = |yes: bool, (one, other): (AuditAction, AuditAction)| if yes { one } else { other };
     Some(match command {
         Command::CreateUser(it) => (AuditAction::CreateUser, vec![user(&it.user)]),
-        Command::UpdateUser(it) => {
-            let mut about = vec![user(&it.user)];
-            about.extend(it.name.0.clone().map(AuditDetail::NewName));
-            about.extend(it.role.0.map(AuditDetail::UserRole));
-            about.extend(fields(&[
-                (Field::DisplayName, it.display_name != Patch::Keep),
-                (Field::Email, it.email != Patch::Keep),
-                (Field::Password, it.password_hash != Patch::Keep),
-                (Field::Attributes, it.attributes != Patch::Keep),
-                (Field::Avatar, it.avatar.0 != Patch::Keep),
-            ]));
-            (AuditAction::UpdateUser, about)
-        }
+        Command::UpdateUser(it) => (AuditAction::UpdateUser, of_update(it, false)),
+        Command::UpdateGuest(it) => (AuditAction::UpdateUser, of_update(&it.update, true)),
+        Command::UpdatePolicy(_) => (AuditAction::UpdatePolicy, vec![]),
         Command::DeleteUser(it) => (AuditAction::DeleteUser, vec![user(&it.user)]),
         Command::CreateSession(it) => (AuditAction::SignIn, vec![user(&it.user)]),
         Command::SignInAs(it) => (AuditAction::SignIn, vec![AuditDetail::Identity(it.identity.clone())]),
@@ -302,6 +296,21 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::KeepAudit(_)
         | Command::NoteAudit(_) => return None,
     })
+}
+
+fn of_update(it: &UpdateUser, sets_guest: bool) -> Vec<AuditDetail> {
+    let mut about = vec![AuditDetail::User(it.user.clone())];
+    about.extend(it.name.0.clone().map(AuditDetail::NewName));
+    about.extend(it.role.0.map(AuditDetail::UserRole));
+    about.extend(fields(&[
+        (Field::DisplayName, it.display_name != Patch::Keep),
+        (Field::Email, it.email != Patch::Keep),
+        (Field::Password, it.password_hash != Patch::Keep),
+        (Field::Attributes, it.attributes != Patch::Keep),
+        (Field::Avatar, it.avatar.0 != Patch::Keep),
+        (Field::Guest, sets_guest),
+    ]));
+    about
 }
 
 /// Returns whether the message overrides its sender or its time.

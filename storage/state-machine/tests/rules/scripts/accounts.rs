@@ -2,12 +2,14 @@
 
 use quorate_state_machine::accounts::cleanup::ContinueCleanup;
 use quorate_state_machine::accounts::presence::FindWatchable;
+use quorate_state_machine::accounts::users::UpdateGuest;
 use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::policy::{GetPolicy, Preset, UpdatePolicy};
 use quorate_state_machine::{
     AllowPassword, BlockUser, Caller, CheckPasswordToken, Command, CreateSession, CreateUser, DeleteUser,
     EndOneSession, EndSession, FindUsers, GetData, GetPasswordHash, GetUser, Identity, LinkIdentity, ListBlocked,
     ListData, ListIdentities, ListSessions, ListUsers, NewUser, OpenSession, ProlongSession, PutData, Revision,
-    SetPassword, SignInAs, TokenHash, UnlinkIdentity, UpdateUser, UserRole, WhoAmI,
+    SetPassword, SignInAs, TokenHash, UnlinkIdentity, UpdateUser, UserId, UserRole, WhoAmI,
 };
 
 use super::{comma_list, debug, limit, patch, word};
@@ -24,21 +26,9 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             password_hash: part.take("password_hash"),
             attributes: part.take("attributes"),
         }),
-        "update-user" => Command::UpdateUser(UpdateUser {
-            user: word(part),
-            display_name: patch(part, "display_name"),
-            email: patch(part, "email"),
-            password_hash: patch(part, "password_hash"),
-            attributes: patch(part, "attributes"),
-            name: Since(part.take("name")),
-            avatar: Since(patch(part, "avatar")),
-            role: Since(part.take("role").map(|role| match role.as_str() {
-                "user" => UserRole::User,
-                "service" => UserRole::Service,
-                "admin" => UserRole::Admin,
-                other => panic!("{other} is no role"),
-            })),
-        }),
+        "update-user" => Command::UpdateUser(update_user(part)),
+        "make-guest" | "unmake-guest" => UpdateGuest::new(update_user(part), verb == "make-guest").into(),
+        "set-policy" => update_policy(part).into(),
         "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
         "continue-cleanup" => ContinueCleanup::default().into(),
         "sign-in" => Command::CreateSession(CreateSession {
@@ -114,7 +104,11 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             show::answer(&answered, |users| show::list(users, show::user))
         }
         "find-users" => {
-            let (names, ids) = (comma_list(part, "name"), Vec::new());
+            let names = comma_list(part, "name");
+            let ids = comma_list(part, "id")
+                .iter()
+                .map(|id| UserId(id.parse().unwrap()))
+                .collect();
             let answered = world.query(caller, FindUsers { names, ids });
             show::answer(&answered, |users| users.iter().map(show::user).collect())
         }
@@ -126,6 +120,9 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             let answered = world.query(caller, GetUser { user: word(part) });
             show::answer(&answered, |user| vec![show::user(user)])
         }
+        "policy" => show::answer(&world.query(caller, GetPolicy::default()), |policy| {
+            vec![show::policy(policy)]
+        }),
         "who-am-i" => show::answer(&world.query(caller, WhoAmI), |me| vec![me.user.clone()]),
         "sessions" => {
             let answered = world.query(
@@ -159,6 +156,41 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
         "blocked" => show::answer(&world.query(caller, ListBlocked), debug),
         _ => return None,
     })
+}
+
+fn update_user(part: &mut Part) -> UpdateUser {
+    UpdateUser {
+        user: word(part),
+        display_name: patch(part, "display_name"),
+        email: patch(part, "email"),
+        password_hash: patch(part, "password_hash"),
+        attributes: patch(part, "attributes"),
+        name: Since(part.take("name")),
+        avatar: Since(patch(part, "avatar")),
+        role: Since(part.take("role").map(|role| match role.as_str() {
+            "user" => UserRole::User,
+            "service" => UserRole::Service,
+            "admin" => UserRole::Admin,
+            other => panic!("{other} is no role"),
+        })),
+    }
+}
+
+/// The limits are those of users.
+fn update_policy(part: &mut Part) -> UpdatePolicy {
+    let mut update = UpdatePolicy::default();
+    update.preset = part.take("preset").map(|preset| match preset.as_str() {
+        "team" => Preset::Team,
+        "community" => Preset::Community,
+        other => panic!("{other} is no preset"),
+    });
+    update.users.rooms_per_day = part.number("rooms").map(Some);
+    update.users.direct_rooms_per_day = part.number("direct_rooms").map(Some);
+    update.users.invitations_per_day = part.number("invitations").map(Some);
+    update.users.messages_per_minute = part.number("messages").map(Some);
+    update.users.bytes_per_day = part.number("bytes").map(Some);
+    update.guest_issuers = part.take("guest_issuer").map(|issuer| vec![issuer]);
+    update
 }
 
 fn identity(part: &mut Part) -> Identity {

@@ -1,0 +1,126 @@
+//! `quorate policy …`: shows and changes what users and guests may do.
+
+use clap::Subcommand;
+use quorate_client::Client;
+use quorate_client::wire::{self, Attributes};
+use serde_json::Value;
+
+use super::user::patch;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate policy show
+  quorate policy set --preset community
+  quorate policy set --users messages_per_minute=30 --users rooms_per_day=none --guests public_rooms=true
+  quorate policy set --guest-issuer https://shop.example.org
+  quorate user update visitor --guest true";
+
+/// The word for a limit that is not set.
+const NO_LIMIT: &str = "none";
+/// The rights that are absent from a response if they have no limit.
+const LIMITS: [&str; 5] = [
+    "rooms_per_day",
+    "direct_rooms_per_day",
+    "invitations_per_day",
+    "messages_per_minute",
+    "bytes_per_day",
+];
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Policy {
+    /// Show the rights of users and of guests
+    Show,
+    /// Choose a preset or change single rights; what you do not give is unchanged
+    #[command(after_help = EXAMPLES)]
+    Set {
+        /// Replace all rights first. `team`: people who trust each other. `community`: strangers can join
+        #[arg(long, value_parser = ["team", "community"])]
+        preset: Option<String>,
+        /// Change a right of users, as `policy show` names it; may be repeated. A limit is a number or `none`
+        #[arg(long, value_name = "RIGHT=VALUE", value_parser = parse_right)]
+        users: Vec<(String, Value)>,
+        /// Change a right of guests; may be repeated
+        #[arg(long, value_name = "RIGHT=VALUE", value_parser = parse_right)]
+        guests: Vec<(String, Value)>,
+        /// Number of characters in the shortest new password
+        #[arg(long, value_name = "N")]
+        password_chars_min: Option<u32>,
+        /// Issuer (`iss`) whose tokens create guests; may be repeated, and replaces the earlier list
+        #[arg(long, value_name = "ISSUER", conflicts_with = "no_guest_issuers")]
+        guest_issuer: Vec<String>,
+        /// Let the tokens of all issuers create users, not guests
+        #[arg(long)]
+        no_guest_issuers: bool,
+    },
+}
+
+impl Policy {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let policy = match self {
+            Policy::Show => client.policy().await?,
+            Policy::Set {
+                preset,
+                users,
+                guests,
+                password_chars_min,
+                guest_issuer,
+                no_guest_issuers,
+            } => {
+                let object = |rights: Vec<_>| (!rights.is_empty()).then(|| Attributes::from_iter(rights).into());
+                let has_issuers = no_guest_issuers || !guest_issuer.is_empty();
+                let patch = patch([
+                    ("preset", preset.map(Value::from)),
+                    ("users", object(users)),
+                    ("guests", object(guests)),
+                    ("password_chars_min", password_chars_min.map(Value::from)),
+                    ("guest_issuers", has_issuers.then(|| guest_issuer.into())),
+                ])?;
+                client.update_policy(&patch).await?
+            }
+        };
+        output.table(&policy, &[], || rows(&policy))
+    }
+}
+
+/// Parses `RIGHT=VALUE`. The node checks the name and the type of the value.
+fn parse_right(text: &str) -> Result<(String, Value), String> {
+    let (right, value) = text
+        .split_once('=')
+        .ok_or("expected RIGHT=VALUE, such as locks=false")?;
+    let value = match value.trim() {
+        NO_LIMIT => Value::Null,
+        value => serde_json::from_str(value).unwrap_or_else(|_| value.into()),
+    };
+    Ok((right.trim().replace('-', "_"), value))
+}
+
+fn rows(policy: &wire::Policy) -> Vec<Vec<String>> {
+    let json = serde_json::json!(policy);
+    let text = |value: &Value, absent: &str| match value {
+        Value::Null => absent.to_owned(),
+        Value::String(word) => word.clone(),
+        other => other.to_string(),
+    };
+    let row = |cells: [&str; 3]| cells.map(str::to_owned).to_vec();
+    let note = if policy.rev == 0 { "(never chosen)" } else { "" };
+    let mut rows = vec![
+        row(["preset", &text(&json["preset"], "custom"), note]),
+        row(["password_chars_min", &policy.password_chars_min.to_string(), ""]),
+    ];
+    rows.extend(
+        policy
+            .guest_issuers
+            .iter()
+            .map(|issuer| row(["guest issuer", issuer, ""])),
+    );
+    rows.push(row(["RIGHT", "USERS", "GUESTS"]));
+    let present = json["users"].as_object().into_iter().flat_map(Attributes::keys);
+    let flags = present.map(String::as_str).filter(|right| !LIMITS.contains(right));
+    rows.extend(flags.chain(LIMITS).map(|right| {
+        let [users, guests] = ["users", "guests"].map(|group| text(&json[group][right], NO_LIMIT));
+        row([right, &users, &guests])
+    }));
+    rows
+}

@@ -1,0 +1,101 @@
+//! The policy: what users and guests may do.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::calls::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{schema, string_enum};
+
+/// What users and guests may do. Admins and services are free of it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Policy {
+    /// The preset that has these values. It is absent if a value was changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preset: Option<Preset>,
+    pub users: Rights,
+    pub guests: Rights,
+    /// The number of characters in the shortest new password.
+    pub password_chars_min: u32,
+    /// The issuers whose tokens create guests.
+    #[schemars(with = "Vec<schema::Issuer>")]
+    pub guest_issuers: Vec<String>,
+    /// 0 if no policy was ever chosen.
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+}
+
+/// A ready-made policy: `team` for people who trust each other, `community` for strangers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+#[non_exhaustive]
+pub enum Preset {
+    Team,
+    Community,
+}
+
+string_enum!(Preset { "team" => Team, "community" => Community });
+
+/// Which other users a caller can find: all, those whose name the caller knows, or those who share a room with the
+/// caller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case", try_from = "String")]
+#[schemars(!try_from)]
+#[non_exhaustive]
+pub enum UserSearch {
+    All,
+    ByName,
+    SharedRooms,
+}
+
+string_enum!(UserSearch { "all" => All, "by_name" => ByName, "shared_rooms" => SharedRooms });
+
+/// The rights of users or of guests. An absent limit means no limit, and 0 forbids the action.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Rights {
+    pub find_users: UserSearch,
+    /// Whether they may read and join public and open rooms without being added or invited.
+    pub public_rooms: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rooms_per_day: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub direct_rooms_per_day: Option<u64>,
+    /// Whether they may delete a direct room, or limit its retention, for both members.
+    pub delete_direct_rooms: bool,
+    /// Whether they may make others members of a room. Otherwise those users are invited instead.
+    pub add_members: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub invitations_per_day: Option<u64>,
+    /// The limit on messages, edits, reactions and reports.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub messages_per_minute: Option<u64>,
+    /// The limit on the bytes of those, and of uploaded files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bytes_per_day: Option<u64>,
+    /// Whether they may send messages of the kind `system`.
+    pub system_messages: bool,
+    /// Whether they may use locks and elections.
+    pub locks: bool,
+    /// Whether they may change their own name and profile.
+    pub profile: bool,
+    /// Whether their accounts may get a new password.
+    pub passwords: bool,
+}
+
+impl Client {
+    /// Returns the policy. Admins only.
+    pub async fn policy(&self) -> Result<Policy, Error> {
+        self.read(path(&["policy"])?).await
+    }
+
+    /// Changes the policy with a JSON Merge Patch (RFC 7396), such as `{"preset": "community"}`. Admins only.
+    pub async fn update_policy(&self, patch: &serde_json::Value) -> Result<Policy, Error> {
+        self.write(Method::PATCH, path(&["policy"])?, Some(json(patch))).await
+    }
+}

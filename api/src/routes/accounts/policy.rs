@@ -1,0 +1,174 @@
+//! Routes to read and change the policy.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire::{self, schema};
+use quorate_state_machine::Code;
+use quorate_state_machine::policy::{
+    self, GetPolicy, PASSWORD_CHARS_MIN_MAX, Policy, Preset, Rights, UpdatePolicy, UserSearch,
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::http::headers;
+use crate::http::json::lists::Set;
+use crate::http::json::{Object, OnlyObject, non_null, nullable};
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::routes::Table;
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Policy")
+        .add(
+            Operation::read("/v1/policy", "getPolicy", "Show what users and guests may do")
+                .description("For admins and root.")
+                .entity::<wire::Policy>()
+                .errors(&[Code::Forbidden]),
+            get,
+        )
+        .add(
+            Operation::patch("/v1/policy", "updatePolicy", "Change what users and guests may do")
+                .description("For admins and root. The change applies at once, also to open sessions.")
+                .merge_patch::<PolicyPatch>()
+                .entity::<wire::Policy>()
+                .errors(&[Code::Forbidden, Code::Conflict]),
+            patch,
+        )
+}
+
+/// A merge patch (RFC 7396) for the policy. Omitted fields are unchanged.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-merge-patch" = true))]
+struct PolicyPatch {
+    /// Replaces all but `guest_issuers`. The other fields of the patch are applied after it.
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "wire::Preset")]
+    preset: Option<wire::Preset>,
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "RightsPatch")]
+    users: Option<OnlyObject<RightsPatch>>,
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "RightsPatch")]
+    guests: Option<OnlyObject<RightsPatch>>,
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "u32", range(min = 1, max = PASSWORD_CHARS_MIN_MAX))]
+    password_chars_min: Option<u32>,
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "Vec<schema::Issuer>", length(max = policy::GUEST_ISSUERS_MAX))]
+    guest_issuers: Option<Set<{ policy::GUEST_ISSUERS_MAX }>>,
+}
+
+/// Defines the conversions of the rights from and to JSON.
+macro_rules! rights {
+    (flags: $($flag:ident)*; limits: $($limit:ident)*;) => {
+        /// A change of rights. Omitted fields are unchanged, and null removes a limit.
+        #[derive(Default, Deserialize, JsonSchema)]
+        #[serde(deny_unknown_fields, default)]
+        struct RightsPatch {
+            #[serde(deserialize_with = "non_null")]
+            #[schemars(with = "wire::UserSearch")]
+            find_users: Option<wire::UserSearch>,
+            $(
+                #[serde(deserialize_with = "non_null")]
+                #[schemars(with = "bool")]
+                $flag: Option<bool>,
+            )*
+            $(
+                #[serde(deserialize_with = "nullable")]
+                #[schemars(range(max = schema::NUMBER_MAX))]
+                $limit: Option<Option<u64>>,
+            )*
+        }
+
+        fn rights_from(field: &str, given: Option<OnlyObject<RightsPatch>>) -> Result<policy::RightsPatch, Problem> {
+            let given = given.map(|given| given.0).unwrap_or_default();
+            let mut patch = policy::RightsPatch::default();
+            patch.find_users = given.find_users.map(search_from);
+            $(patch.$flag = given.$flag;)*
+            $(
+                if given.$limit.flatten().is_some_and(|limit| limit > schema::NUMBER_MAX) {
+                    let name = stringify!($limit);
+                    return Err(Problem::bad_request(format!("{field}.{name}: must be below 2^53, or null for no limit")));
+                }
+                patch.$limit = given.$limit;
+            )*
+            Ok(patch)
+        }
+
+        fn render_rights(rights: &Rights) -> Object {
+            Object::default()
+                .field("find_users", &render_search(rights.find_users))
+                $(.field(stringify!($flag), &rights.$flag))*
+                $(.optional(stringify!($limit), rights.$limit))*
+        }
+    };
+}
+
+rights! {
+    flags: public_rooms delete_direct_rooms add_members system_messages locks profile passwords;
+    limits: rooms_per_day direct_rooms_per_day invitations_per_day messages_per_minute bytes_per_day;
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, GetPolicy::default()).await?;
+    let rev = read.answer.rev.0;
+    let response = if headers::has_revision(&call.parts.headers, rev) {
+        reply::not_modified()
+    } else {
+        reply::object(StatusCode::OK, render(&read.answer))
+    };
+    Ok(response.with_etag(rev).with_position(read.position))
+}
+
+async fn patch(call: Call) -> Result<Response, Problem> {
+    let given: PolicyPatch = call.json()?;
+    let intent = call.write_intent()?;
+    let mut command = UpdatePolicy::default();
+    command.preset = given.preset.map(|preset| match preset {
+        wire::Preset::Team => Preset::Team,
+        _ => Preset::Community,
+    });
+    command.users = rights_from("users", given.users)?;
+    command.guests = rights_from("guests", given.guests)?;
+    command.password_chars_min = given.password_chars_min;
+    command.guest_issuers = given.guest_issuers.map(|issuers| issuers.0);
+    let committed = call.write_checked(intent, command).await?;
+    Ok(reply::object(StatusCode::OK, render(&committed.result))
+        .with_etag(committed.result.rev.0)
+        .with_commit(&committed))
+}
+
+fn render(policy: &Policy) -> Object {
+    let preset = policy.preset().map(|preset| match preset {
+        Preset::Team => wire::Preset::Team,
+        _ => wire::Preset::Community,
+    });
+    Object::default()
+        .optional("preset", preset)
+        .object("users", render_rights(&policy.users))
+        .object("guests", render_rights(&policy.guests))
+        .field("password_chars_min", &policy.password_chars_min)
+        .field("guest_issuers", &policy.guest_issuers)
+        .field("rev", &policy.rev.0)
+}
+
+fn search_from(search: wire::UserSearch) -> UserSearch {
+    match search {
+        wire::UserSearch::All => UserSearch::All,
+        wire::UserSearch::ByName => UserSearch::ByName,
+        _ => UserSearch::SharedRooms,
+    }
+}
+
+fn render_search(search: UserSearch) -> wire::UserSearch {
+    match search {
+        UserSearch::All => wire::UserSearch::All,
+        UserSearch::ByName => wire::UserSearch::ByName,
+        _ => wire::UserSearch::SharedRooms,
+    }
+}

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { useFixture } from "./fixture.js";
+
+const fixture = useFixture();
+
+test("a guest finds the person who helps them, and is told when a quota is used up", async (t) => {
+  const { root } = fixture.cluster;
+  const [agent, gil] = [await fixture.newUser(t, "agent"), await fixture.newUser(t, "gil")];
+  await fixture.newUser(t, "clerk");
+  await root.patch("/v1/policy", { body: { guests: { direct_rooms_per_day: 1 } } });
+  await root.patch("/v1/users/{user}", { path: { user: "gil" }, body: { guest: true } });
+  await agent.create({ room: "help", kind: "group", members: ["gil", "clerk"] });
+
+  const page = await fixture.open(t, gil, "#/room/help");
+  const writeTo = async (user) => {
+    await page.locator("#find").fill(user);
+    await page.getByRole("region", { name: "People" }).getByRole("button", { name: user }).click();
+  };
+  await writeTo("agent");
+  await page.waitForURL(/room\/direct/);
+  await writeTo("clerk");
+  await page.getByText("You have reached your limit").waitFor();
+  assert.equal((await root.get("/v1/rooms")).rooms.length, 2);
+});

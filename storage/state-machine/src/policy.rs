@@ -1,0 +1,199 @@
+//! The policy: what users and guests may do outside the roles of a room. Admins and services are free of it.
+//!
+//! The policy has one set of [`Rights`] for users and one for guests. Authentication gives each caller their set, so
+//! every command and query sees it. `enforce` decides what the rights allow, and `quota` counts what they limit.
+
+pub(crate) mod enforce;
+pub mod quota;
+mod rights;
+
+use bincode::{Decode, Encode};
+
+pub use self::rights::{Rights, RightsPatch, UserSearch};
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::at;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::StoredResult;
+use crate::engine::version::POLICY;
+use crate::engine::view::View;
+use crate::entity::UserRole;
+use crate::feeds::journal::Touched;
+use crate::fields;
+use crate::ids::{Revision, SpaceId};
+
+/// The highest value of [`Policy::password_chars_min`].
+pub const PASSWORD_CHARS_MIN_MAX: u32 = 64;
+/// The maximum number of issuers in [`Policy::guest_issuers`]. Every request of a user reads the policy.
+pub const GUEST_ISSUERS_MAX: usize = 8;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Policy {
+    pub users: Rights,
+    pub guests: Rights,
+    /// The length of the shortest new password. The nodes enforce it, because the log holds only hashes.
+    pub password_chars_min: u32,
+    /// The issuers whose tokens create guests instead of users.
+    pub guest_issuers: Vec<String>,
+    /// The revision of the last change, or 0 if no policy was ever chosen.
+    pub rev: Revision,
+}
+
+/// A ready-made policy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum Preset {
+    /// For people who trust each other. It is the default.
+    Team,
+    /// For a store that strangers can join.
+    Community,
+}
+
+impl Policy {
+    fn of(preset: Preset) -> Self {
+        let (users, password_chars_min) = match preset {
+            Preset::Team => (Rights::ALL, 1),
+            Preset::Community => (Rights::COMMUNITY, 10),
+        };
+        Self {
+            users,
+            guests: Rights::GUEST,
+            password_chars_min,
+            guest_issuers: Vec::new(),
+            rev: Revision(0),
+        }
+    }
+
+    /// Returns the preset that has the same rights and the same rule for passwords, if there is one.
+    pub fn preset(&self) -> Option<Preset> {
+        let values = |policy: &Policy| (policy.users, policy.guests, policy.password_chars_min);
+        let mut presets = [Preset::Team, Preset::Community].into_iter();
+        presets.find(|preset| values(&Self::of(*preset)) == values(self))
+    }
+}
+
+/// Returns the current policy.
+pub(crate) fn current<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Policy, Fatal> {
+    Ok(read.row(at::Policy {})?.unwrap_or_else(|| Policy::of(Preset::Team)))
+}
+
+/// Returns whether an admin has ever set the policy.
+pub fn is_chosen<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    Ok(Reader { view, space }.row(at::Policy {})?.is_some())
+}
+
+/// Returns the rights of a user with this role.
+pub(crate) fn rights_of<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    role: UserRole,
+    is_guest: bool,
+) -> Result<Rights, Fatal> {
+    Ok(match (role, is_guest) {
+        (UserRole::Admin | UserRole::Service, _) => Rights::ALL,
+        (UserRole::User, false) => current(read)?.users,
+        (UserRole::User, true) => current(read)?.guests,
+    })
+}
+
+/// Changes the policy. The preset is applied first, then the other fields. Admins only.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct UpdatePolicy {
+    /// Replaces all but `guest_issuers`.
+    pub preset: Option<Preset>,
+    pub users: RightsPatch,
+    pub guests: RightsPatch,
+    pub password_chars_min: Option<u32>,
+    pub guest_issuers: Option<Vec<String>>,
+}
+
+impl Rules for UpdatePolicy {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: POLICY,
+        long: false,
+        // An operator must be able to restrict users who are filling the disks.
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
+        if (self.password_chars_min).is_some_and(|chars| !(1..=PASSWORD_CHARS_MIN_MAX).contains(&chars)) {
+            return bad(format!(
+                "password_chars_min: must be from 1 to {PASSWORD_CHARS_MIN_MAX}"
+            ));
+        }
+        if self.guests.rooms_per_day.is_some_and(|limit| limit != Some(0)) {
+            return bad("guests.rooms_per_day: must be 0, because guests own no rooms".to_owned());
+        }
+        let issuers = self.guest_issuers.as_deref().unwrap_or_default();
+        if issuers.len() > GUEST_ISSUERS_MAX {
+            return bad(format!("guest_issuers: may name at most {GUEST_ISSUERS_MAX} issuers"));
+        }
+        issuers.iter().try_for_each(|issuer| fields::issuer(issuer))
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<Policy>>, Stop> {
+        let before = current_for_admin(&context.read(), &context.caller)?;
+        context.check_conditions(Some(before.rev))?;
+        let base = self.preset.map_or_else(|| before.clone(), Policy::of);
+        let mut policy = Policy {
+            users: self.users.apply_to(base.users),
+            guests: self.guests.apply_to(base.guests),
+            password_chars_min: self.password_chars_min.unwrap_or(base.password_chars_min),
+            guest_issuers: self.guest_issuers.unwrap_or_else(|| before.guest_issuers.clone()),
+            rev: before.rev,
+        };
+        // Choosing the default for the first time is a change too: it ends the nodes' warning.
+        if policy != before || before.rev == Revision(0) {
+            policy.rev = context.rev;
+            context.put(at::Policy {}, &policy);
+            context.touch(Touched::Policy);
+        }
+        Ok(Applied::new(Box::new(policy)))
+    }
+}
+
+impl Idempotent for UpdatePolicy {
+    fn to_record(_: &Box<Policy>, _now_ms: u64) -> StoredResult {
+        StoredResult::Changed
+    }
+
+    /// Returns the current policy.
+    fn replay<V: View>(&self, stored: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Policy>, Stop> {
+        match stored {
+            StoredResult::Changed => current_for_admin(&now.read(), now.who).map(Box::new),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+/// Reads the policy. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct GetPolicy {}
+
+impl TypedQuery for GetPolicy {
+    type Answer = Policy;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Policy, Stop> {
+        current_for_admin(read, who)
+    }
+}
+
+fn current_for_admin<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<Policy, Stop> {
+    match who.is_admin() {
+        true => Ok(current(read)?),
+        false => Err(PrivilegedAction::Policy.into()),
+    }
+}

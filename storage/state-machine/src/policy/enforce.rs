@@ -1,0 +1,194 @@
+//! Decides what a caller's rights allow. Every command passes [`check_command`], and every user or room that a request
+//! names passes [`may_find`] or [`may_find_room`].
+
+use bincode::{Decode, Encode};
+
+use crate::chat::messages::KIND_SYSTEM;
+use crate::engine::command::{Command, Patch};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{Row, UserRoomRow, UserRow};
+use crate::engine::view::View;
+use crate::ids::{RoomId, UserId};
+use crate::policy::{self, UserSearch};
+
+/// The number of each user's rooms in which a shared room is looked for. Two users who are both in more rooms may
+/// wrongly count as sharing none.
+const SHARED_ROOMS_SEARCHED_MAX: usize = 1000;
+/// The number of users that one command may name if each needs such a search.
+const SEARCHES_MAX: usize = 10;
+
+/// Something that the policy can forbid. Tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum Restriction {
+    Guest,
+    GuestRole,
+    ListUsers,
+    PublicRooms,
+    DeleteDirectRoom,
+    SystemMessages,
+    Locks,
+    Profile,
+    Password,
+    ManyUsers,
+}
+
+impl Restriction {
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Restriction::Guest => "guests may not do this",
+            Restriction::GuestRole => "a guest can only be a plain member, and only a plain user can be a guest",
+            Restriction::ListUsers => "the policy does not let you list all users: look a user up by name",
+            Restriction::PublicRooms => "the policy does not let you look for public rooms",
+            Restriction::DeleteDirectRoom => {
+                "the policy does not let you delete a direct room or its old messages: leave it to hide it"
+            }
+            Restriction::SystemMessages => "the policy does not let you send messages of the kind \"system\"",
+            Restriction::Locks => "the policy does not let you use locks and elections",
+            Restriction::Profile => "the policy does not let you change your name and profile",
+            Restriction::ManyUsers => {
+                "the policy lets you name at most 10 members for a new room: add the others later"
+            }
+            Restriction::Password => "the policy does not let this user have a new password",
+        }
+    }
+
+    /// Refuses unless `allowed`.
+    pub(crate) fn unless(self, allowed: bool) -> Result<(), Stop> {
+        match allowed {
+            true => Ok(()),
+            false => Err(Refusal::Restricted(self).into()),
+        }
+    }
+}
+
+/// Refuses a command that the caller's rights forbid whatever the state. Guests may only use the commands that are
+/// listed here, so a new command is closed to them.
+pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Result<(), Stop> {
+    match command {
+        Command::SendMessages(send) => {
+            let mut kinds = send.messages.iter().map(|message| message.kind.as_deref());
+            Restriction::SystemMessages
+                .unless(who.rights.system_messages || kinds.all(|kind| kind != Some(KIND_SYSTEM)))
+        }
+        Command::AcquireLock(_)
+        | Command::ShareLock(_)
+        | Command::RenewLock(_)
+        | Command::ReleaseLock(_)
+        | Command::PutCandidate(_)
+        | Command::DeleteCandidate(_) => check_locks(who),
+        Command::UpdateUser(update) => {
+            let fields = [
+                &update.display_name,
+                &update.email,
+                &update.attributes,
+                &update.avatar.0,
+            ];
+            let keeps_profile = update.name.0.is_none() && fields.iter().all(|field| **field == Patch::Keep);
+            Restriction::Profile.unless(who.rights.profile || keeps_profile)
+        }
+        // The rules of these commands limit a guest further, because a guest is never more than a plain member.
+        Command::CreateRoom(_)
+        | Command::OpenDirect(_)
+        | Command::PutMember(_)
+        | Command::RemoveMember(_)
+        | Command::Invite(_)
+        | Command::MuteRoom(_)
+        | Command::EditMessage(_)
+        | Command::RedactMessage(_)
+        | Command::RedactAllOf(_)
+        | Command::React(_)
+        | Command::RemoveReaction(_)
+        | Command::AddFile(_)
+        | Command::PutReceipts(_)
+        | Command::ReadThread(_)
+        | Command::ReportMessage(_)
+        | Command::BlockUser(_)
+        | Command::PutData(_)
+        | Command::PutDevice(_)
+        | Command::PutNotifications(_)
+        | Command::EndSession(_)
+        | Command::EndOneSession(_) => Ok(()),
+        _ => Restriction::Guest.unless(!who.is_guest),
+    }
+}
+
+/// Refuses to look up `count` users in one command if that would take too long.
+pub(crate) fn check_lookups(who: &AuthenticatedCaller, count: usize) -> Result<(), Stop> {
+    Restriction::ManyUsers.unless(who.rights.find_users != UserSearch::SharedRooms || count <= SEARCHES_MAX)
+}
+
+pub(crate) fn check_locks(who: &AuthenticatedCaller) -> Result<(), Stop> {
+    Restriction::Locks.unless(who.rights.locks)
+}
+
+/// Refuses a new password for `user` if their rights forbid it.
+pub(crate) fn check_password<V: View + ?Sized>(read: &Reader<'_, V>, user: &UserRow) -> Result<(), Stop> {
+    Restriction::Password.unless(policy::rights_of(read, user.role.0, user.is_guest.0)?.passwords)
+}
+
+/// Returns whether the caller may learn that a user exists, given that user's name.
+pub(crate) fn may_find<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: UserId,
+) -> Result<bool, Fatal> {
+    Ok(who.rights.find_users != UserSearch::SharedRooms || shares_a_room(read, who, user)?)
+}
+
+/// Like [`may_find`], given only the id. Ids are consecutive, so finding users by id is as good as listing them.
+pub(crate) fn may_find_by_id<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: UserId,
+) -> Result<bool, Fatal> {
+    Ok(who.rights.find_users == UserSearch::All || shares_a_room(read, who, user)?)
+}
+
+/// Returns whether the caller may learn that a room exists. A guest knows only the rooms that they are in or are invited
+/// to, because the names of the others may tell of other guests.
+pub(crate) fn may_find_room<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: RoomId,
+    is_open_to_all: bool,
+) -> Result<bool, Fatal> {
+    Ok(!who.is_guest
+        || (is_open_to_all && who.rights.public_rooms)
+        || read.member(room, who.id, &who.name)?.is_some()
+        || read.row(at::Invitation { room, user: who.id })?.is_some())
+}
+
+fn shares_a_room<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: UserId,
+) -> Result<bool, Fatal> {
+    if user == who.id {
+        return Ok(true);
+    }
+    let Some(other) = read.row(at::User { user })? else {
+        return Ok(false);
+    };
+    for (one, (two, two_name)) in [(who.id, (user, &other.name)), (user, (who.id, &who.name))] {
+        let range = KeyGroup::of::<at::UserRoom>(one).range(read.space);
+        let rooms = read
+            .view
+            .scan(&range.start, &range.end, false, SHARED_ROOMS_SEARCHED_MAX)?;
+        for (_, value) in &rooms {
+            if read
+                .member(UserRoomRow::from_bytes(value)?.room, two, two_name)?
+                .is_some()
+            {
+                return Ok(true);
+            }
+        }
+        if rooms.len() < SHARED_ROOMS_SEARCHED_MAX {
+            break;
+        }
+    }
+    Ok(false)
+}
