@@ -3303,6 +3303,8 @@ export interface components {
             messages_per_minute?: number;
             /** @description Whether their accounts may get a new password. */
             passwords: boolean;
+            /** @description Whether their photos keep the place where they were taken. */
+            photo_locations: boolean;
             /** @description Whether they may change their own name and profile. */
             profile: boolean;
             /** @description Whether they may read and join public and open rooms without being added or invited. */
@@ -3331,6 +3333,8 @@ export interface components {
             messages_per_minute: number;
             /** @default null */
             passwords: boolean;
+            /** @default null */
+            photo_locations: boolean;
             /** @default null */
             profile: boolean;
             /** @default null */

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use crate::config::Limits;
 use crate::error::{Error, Kind};
+use crate::files::location::LocationFilter;
 use crate::files::store::{FileStore, Pieces, PutError};
 
 /// The leading bytes that are kept to detect the type and picture size. Cameras write a lot of metadata before the
@@ -30,10 +31,13 @@ pub(crate) struct Incoming<'a> {
     waited: Duration,
     pub(crate) head: Vec<u8>,
     refused: Option<Error>,
+    /// `None` if the file is stored as it is.
+    filter: Option<LocationFilter>,
+    has_ended: bool,
 }
 
 impl<'a> Incoming<'a> {
-    pub(crate) fn new(body: Pieces<'a>, limits: &'a Limits, quota_left_bytes: u64) -> Self {
+    pub(crate) fn new(body: Pieces<'a>, limits: &'a Limits, quota_left_bytes: u64, keeps_location: bool) -> Self {
         Self {
             body,
             limits,
@@ -42,6 +46,8 @@ impl<'a> Incoming<'a> {
             waited: Duration::ZERO,
             head: Vec::new(),
             refused: None,
+            filter: (!keeps_location).then(LocationFilter::default),
+            has_ended: false,
         }
     }
 
@@ -84,7 +90,24 @@ impl<'a> Incoming<'a> {
         })
     }
 
+    /// Returns the next piece to store.
     async fn piece(&mut self) -> Result<Option<Bytes>, Error> {
+        while !self.has_ended {
+            let piece = self.receive().await?;
+            self.has_ended = piece.is_none();
+            let ready = match (&mut self.filter, piece) {
+                (None, piece) => return Ok(piece),
+                (Some(filter), Some(piece)) => filter.push(&piece),
+                (Some(filter), None) => filter.finish(),
+            };
+            if !ready.is_empty() {
+                return Ok(Some(ready));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn receive(&mut self) -> Result<Option<Bytes>, Error> {
         let (began, time) = (
             Instant::now(),
             self.limits.body_read_timeout.saturating_sub(self.waited),

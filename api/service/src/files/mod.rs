@@ -3,6 +3,7 @@
 pub mod download;
 mod incoming;
 pub mod link;
+mod location;
 pub mod sniff;
 pub mod store;
 pub mod thumbnails;

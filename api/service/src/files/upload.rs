@@ -51,7 +51,7 @@ pub async fn receive(
     let allowance = service.read(context, Consistency::LINEARIZABLE, asked).await?.answer;
     let slot = files.uploads.take(allowance.user)?;
 
-    let mut incoming = Incoming::new(body, limits, allowance.bytes);
+    let mut incoming = Incoming::new(body, limits, allowance.bytes, allowance.keeps_location);
     let content = match allowance.is_repeated {
         true => incoming.measure().await?,
         false => {

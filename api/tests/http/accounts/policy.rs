@@ -125,3 +125,22 @@ async fn a_guest_who_is_removed_is_not_told_that_the_room_was_deleted() {
         assert_eq!(event.event, "member", "{event:?}");
     }
 }
+
+#[tokio::test]
+async fn a_photo_loses_its_location_under_community() {
+    let photo = |latitude: &str| {
+        [
+            b"\xff\xd8\xff\xe1",
+            format!("<d e:GPSLatitude='{latitude}'/>").as_bytes(),
+        ]
+        .concat()
+    };
+    for (preset, stored) in [("team", "48,51N"), ("community", "      ")] {
+        let node = node_with(json!({"preset": preset})).await;
+        let uploaded = node
+            .send("POST", "/v1/files", &[("x-quorate-user", "ann")], photo("48,51N"))
+            .await;
+        let path = format!("/v1/files/{}", uploaded.expect(201).json()["id"].as_str().unwrap());
+        assert_eq!(node.get(&path).await.body, photo(stored));
+    }
+}

@@ -165,6 +165,8 @@ pub struct Allowance {
     pub bytes: u64,
     /// Whether the idempotency key already has a result, so that the bytes need not be stored.
     pub is_repeated: bool,
+    /// Whether the policy lets a photo keep its location.
+    pub keeps_location: bool,
 }
 
 impl TypedQuery for CheckUpload {
@@ -200,6 +202,7 @@ impl TypedQuery for CheckUpload {
             user,
             bytes,
             is_repeated,
+            keeps_location: who.rights.photo_locations,
         })
     }
 }

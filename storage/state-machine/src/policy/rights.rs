@@ -62,6 +62,8 @@ rights! {
     messages_per_minute: Option<u64> = None, Some(120), Some(60);
     /// The bytes of those, and of uploaded files.
     bytes_per_day: Option<u64> = None, Some(100_000_000), Some(100_000_000);
+    /// Whether the caller's photos keep the place where they were taken. Otherwise the node removes it from the upload.
+    photo_locations: bool = true, false, false;
     system_messages: bool = true, false, false;
     /// Whether the caller may use locks and elections.
     locks: bool = true, false, false;

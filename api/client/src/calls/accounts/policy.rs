@@ -78,6 +78,8 @@ pub struct Rights {
     /// The limit on the bytes of those, and of uploaded files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_per_day: Option<u64>,
+    /// Whether their photos keep the place where they were taken.
+    pub photo_locations: bool,
     /// Whether they may send messages of the kind `system`.
     pub system_messages: bool,
     /// Whether they may use locks and elections.
