@@ -20,6 +20,10 @@ pub(crate) struct WebSettings {
     pub(crate) outgoing_allow: Option<Vec<String>>,
     /// A `mailto:` or `https:` URL at which the push services of browsers can contact you. Some services require a real
     /// one. By default, the node sends `mailto:nobody@quorate.invalid` [example: `mailto:ops@example.org`]
+    #[allow(
+        rustdoc::broken_intra_doc_links,
+        reason = "the brackets hold the example, not a link"
+    )]
     #[arg(long, env = "QUORATE_PUSH_CONTACT", value_name = "URL")]
     pub(crate) push_contact: Option<String>,
 }
