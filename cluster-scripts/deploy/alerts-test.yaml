@@ -268,6 +268,22 @@ tests:
               summary: 'The nodes have run different versions for six hours'
               runbook: 'OPERATIONS.md#upgrade'
 
+  - name: one node cannot erase its disk, and another one does it after its return
+    interval: 1m
+    input_series:
+      - series: 'quorate_disk_erasure_overdue{job="quorate", instance="a"}'
+        values: '1x90'
+      - series: 'quorate_disk_erasure_overdue{job="quorate", instance="b"}'
+        values: '1x20 0x70'
+    alert_rule_test:
+      - alertname: QuorateErasureOverdue
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a is late with erasing deleted data from its disk'
+              runbook: 'OPERATIONS.md#alarms'
+
   - name: a file stays missing at one node, and comes at another
     interval: 1m
     input_series:

@@ -123,6 +123,14 @@ groups:
           summary: '{{ $labels.instance }} is missing files and cannot fetch them'
           runbook: 'OPERATIONS.md#files-are-missing'
 
+      - alert: QuorateErasureOverdue
+        expr: quorate_disk_erasure_overdue > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} is late with erasing deleted data from its disk'
+          runbook: 'OPERATIONS.md#alarms'
+
       - alert: QuorateAuditStalled
         expr: quorate_audit_stalled_seconds > 60
         labels: {severity: warning}

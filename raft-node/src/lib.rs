@@ -15,6 +15,7 @@ pub mod clock;
 pub mod cluster;
 pub mod config;
 pub mod disk;
+mod disk_erasure;
 pub mod files;
 mod heap;
 pub mod leader;

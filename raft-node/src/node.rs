@@ -16,8 +16,8 @@ use openraft::async_runtime::WatchReceiver;
 use quorate_search::Search;
 use quorate_service::files::store::SharedFileStore;
 use quorate_service::replica::{
-    AdminError, Backup, ClusterStatus, Level, MembershipChange, NewNode, NodeStatus, ReadOptions, Replica,
-    ReplicaError, Verification, WriteOptions, WriteResult,
+    AdminError, Backup, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus, ReadOptions,
+    Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
 use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::push;
@@ -44,6 +44,7 @@ use crate::cluster::time::ClusterTime;
 use crate::cluster::versions::Supported;
 use crate::config::Tls;
 use crate::disk::guard::DiskGuard;
+use crate::disk_erasure::progress::ErasureProgress;
 use crate::files::{self, Files};
 use crate::peers::admin::{AdminReply, AdminRequest};
 use crate::peers::connection::CallError;
@@ -54,6 +55,7 @@ use crate::peers::{MemberList, Pool, Purpose};
 use crate::raft::compaction::trigger::CompactionTrigger;
 use crate::raft::proposer::{ProposeError, Proposer};
 use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
+use crate::raft::snapshots::Snapshots;
 use crate::raft::state_machine::AppliedState;
 pub use crate::raft::state_machine::Raft;
 use crate::raft::types::{DataMetrics, ServerMetrics, to_stored_log_id};
@@ -110,6 +112,8 @@ pub struct NodeCore<S: StateStore> {
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
     pub compaction: CompactionTrigger,
+    pub(crate) snapshots: Snapshots<S>,
+    pub(crate) erasure: ErasureProgress,
     /// The cluster versions that this build supports.
     pub versions: Supported,
     pub clock: Clock,
@@ -589,6 +593,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
                 other => Err(unexpected(&other)),
             }
         })
+    }
+
+    fn erasure_progress(&self, deadline: std::time::Instant) -> BoxFuture<'_, Vec<(u64, DiskProgress)>> {
+        Box::pin(self.poll_erasure(Instant::from_std(deadline)))
     }
 
     fn files(&self) -> Option<SharedFileStore> {

@@ -4,6 +4,7 @@
 //! IDENTITY     node id, random store id, cluster id once known; never changes afterwards
 //! LOCK         held as long as a process uses the directory
 //! PEERS        what the node remembers of its peers; it can do without
+//! ERASED       the last erasure of deleted data that the node has finished; without it, the node erases again
 //! REFUSED      only if the node must never start again: why
 //! log/         the Raft log; log.mark beside it
 //! state/       the applied state (RocksDB)

@@ -6,6 +6,7 @@ mod backup;
 mod bus;
 mod chat;
 mod cluster;
+mod disk_erasure;
 
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ pub use self::backup::*;
 pub use self::bus::*;
 pub use self::chat::*;
 pub use self::cluster::*;
+pub use self::disk_erasure::*;
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;

@@ -96,6 +96,11 @@ pub trait Replica: Send + Sync + 'static {
     /// Makes every node hash its state at the same log entry, and compares the hashes.
     fn verify(&self, deadline: Instant) -> BoxFuture<'_, Result<Verification, AdminError>>;
 
+    /// Asks each node how far it has erased deleted data from its disk. By default there are no nodes.
+    fn erasure_progress(&self, _deadline: Instant) -> BoxFuture<'_, Vec<(u64, DiskProgress)>> {
+        Box::pin(async { Vec::new() })
+    }
+
     /// Holds a copy of this node's current state, as fresh as `level` requires, so that it can be downloaded in pieces.
     fn begin_backup(&self, level: Level, deadline: Instant) -> BoxFuture<'_, Result<Backup, AdminError>>;
 
@@ -219,6 +224,17 @@ pub struct NodeHash {
     pub hash: Result<u128, String>,
     /// Whether the node has a hash that differs from the most common one.
     pub differs: bool,
+}
+
+/// How far a node has erased deleted data from its disk.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DiskProgress {
+    /// The latest request that the node has carried out. `None` if the node did not answer.
+    pub finished: Option<u64>,
+    /// What the node is doing, why it cannot continue, or why it did not answer.
+    pub detail: String,
+    pub is_blocked: bool,
 }
 
 /// A copy of the state that a node holds for download. Its files are concatenated and split into pieces.

@@ -25,6 +25,8 @@ use crate::tasks::run_blocking_io;
 const BACKUPS_MAX: usize = 2;
 /// The idle time after which a new backup may evict a held one.
 const EVICTABLE_AFTER: Duration = Duration::from_secs(60);
+/// The idle time after which an erasure releases a backup that was read completely.
+const FINISHED_AFTER: Duration = Duration::from_secs(10);
 /// The idle time after which a backup is always released.
 const IDLE_MAX: Duration = Duration::from_secs(600);
 /// The maximum age of a held backup. By then the state may have rewritten all of its files.
@@ -102,6 +104,12 @@ impl Backups {
 
     pub(crate) fn oldest_began(&self) -> Option<std::time::Instant> {
         self.held().iter().map(|held| held.began.into_std()).min()
+    }
+
+    /// Releases the backups that were read completely, without waiting as long as usual for repeated requests.
+    pub(crate) fn release_finished(&self) {
+        let is_read = |held: &HeldBackup| held.reader.is_some() && held.unread.is_empty();
+        drop(self.release(|held| is_read(held) && held.last_read.elapsed() >= FINISHED_AFTER));
     }
 
     /// Reserves a slot, evicting an idle or completely read backup if necessary.

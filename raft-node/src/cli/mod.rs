@@ -3,6 +3,7 @@
 
 mod backup;
 mod cert;
+mod erase;
 #[cfg(target_os = "linux")]
 mod init;
 mod man;
@@ -166,6 +167,8 @@ enum Command {
     /// Back up a running cluster, and verify and restore backups
     #[command(subcommand)]
     Backup(backup::Backup),
+    /// Erase deleted and redacted data from the disks of all nodes now (admins only)
+    Erase(erase::Erase),
     /// Create a new cluster from one node's data, after a majority of the nodes is permanently lost
     Recover(recover::Recover),
     /// Create TLS certificates: your own certificate authority (CA), and a certificate for each node
@@ -237,6 +240,10 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             }
             let timeout = global.timeout;
             block_on(node.run(global.client(DEFAULT_TIMEOUT)?, timeout, output))
+        }
+        Command::Erase(erase) => {
+            let timeout = global.timeout;
+            block_on(erase.run(global.client(DEFAULT_TIMEOUT)?, timeout, output))
         }
         Command::User(user) => {
             // `set-password` ignores the token: a user who has lost their password may still have an expired one set.

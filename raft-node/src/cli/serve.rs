@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_client::secret;
+use raft_node::config::InvalidConfig;
 use raft_node::lifecycle::self_replacement;
 
 use self::logging::Logging;
@@ -64,12 +65,11 @@ impl Serve {
             .worker_threads
             .map_or_else(worker_threads_default, NonZeroU8::get);
         let token_file = settings.accounts.root_token_file.clone();
-        let replace_if_empty = settings.node.replace_if_empty.unwrap_or(false);
-        let mut config = settings
-            .into_config()
-            .map_err(|error| Failure::Usage(secret::redact_quoted(&error.0)))?;
+        let invalid = |error: InvalidConfig| Failure::Usage(secret::redact_quoted(&error.0));
+        let options = settings.run_options().map_err(invalid)?;
+        let mut config = settings.into_config().map_err(invalid)?;
         config.tls.ca_file = ca_file;
-        if replace_if_empty {
+        if options.replace_if_empty {
             self_replacement::check(&config).map_err(|error| Failure::Usage(error.to_string()))?;
         }
         let mut advice = config.advice();
@@ -80,7 +80,7 @@ impl Serve {
         if self.check {
             advice.extend(filter_warning);
             logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
-            if replace_if_empty {
+            if options.replace_if_empty {
                 config.id = self_replacement::successor_in_directory(&config).unwrap_or(config.id);
             }
             return check::run(&config, advice, output);
@@ -104,11 +104,9 @@ impl Serve {
         // The runtime must be dropped before the process exits. A thread that is still inside RocksDB while static
         // objects are destroyed would abort the process.
         let dropped = logging.count_dropped();
-        match replace_if_empty {
-            true => runtime.block_on(raft_node::lifecycle::serve::run_replacing_if_empty(config, dropped)),
-            false => runtime.block_on(raft_node::lifecycle::serve::run(config, dropped)),
-        }
-        .map_err(Failure::Local)
+        runtime
+            .block_on(raft_node::lifecycle::serve::run_with(config, options, dropped))
+            .map_err(Failure::Local)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Copies the content of an uploaded file from other nodes to this one. Concurrent requests for the same content share
 //! one task, which continues even if the requests are cancelled.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -49,6 +49,10 @@ type RunningCopies = BTreeMap<Digest, watch::Receiver<Option<Result<(), CopyErro
 pub(super) struct Copies(Mutex<RunningCopies>);
 
 impl Copies {
+    pub(super) fn digests(&self) -> BTreeSet<Digest> {
+        self.running().keys().copied().collect()
+    }
+
     fn running(&self) -> MutexGuard<'_, RunningCopies> {
         self.0.lock().expect("no panic while the lock is held")
     }

@@ -8,11 +8,13 @@
 //! | `copying` | copies one content to this node |
 //! | `backfill` | copies all contents that the state references; membership changes wait for that |
 //! | `maintenance` | finds damage, and removes unreferenced contents |
+//! | `erasure` | removes unreferenced contents at once |
 //! | [`archive`] | serves all contents as one byte stream, for backups |
 
 pub mod archive;
 mod backfill;
 mod copying;
+mod erasure;
 mod maintenance;
 mod reading;
 mod upload;
@@ -36,6 +38,7 @@ use quorate_storage::state::StateStore;
 
 use self::backfill::Completeness;
 use self::copying::Copies;
+use self::erasure::PendingUploads;
 use crate::metrics::Metrics;
 use crate::node::NodeCore;
 use crate::peers::files::{FileReply, FileRequest};
@@ -54,6 +57,7 @@ pub(crate) struct Files<S: StateStore> {
     core: Arc<NodeCore<S>>,
     dir: FileDir,
     copies: Copies,
+    pending: PendingUploads,
     completeness: Completeness,
     missing: IntGauge,
     disk_bytes: IntGauge,
@@ -76,6 +80,7 @@ impl<S: StateStore> Files<S> {
             core: core.clone(),
             dir,
             copies: Copies::default(),
+            pending: PendingUploads::default(),
             completeness: Completeness::default(),
             missing,
             disk_bytes: metrics.disk_bytes.with_label_values(&["files"]),
@@ -169,6 +174,10 @@ pub(crate) struct Store<S: StateStore>(pub(crate) Arc<Files<S>>);
 impl<S: StateStore> FileStore for Store<S> {
     fn put<'a>(&'a self, bytes: Pieces<'a>) -> BoxFuture<'a, Result<Content, PutError>> {
         Box::pin(self.0.upload(bytes))
+    }
+
+    fn confirm(&self, content: Content) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(self.0.confirm(content))
     }
 
     fn get(&self, content: Content, range: Range<u64>) -> BoxFuture<'_, Result<Pieces<'static>, ReplicaError>> {

@@ -22,10 +22,16 @@ use crate::raft::quorum::each_has_quorum;
 /// The time that a majority gets to copy an upload. One second is added per MiB, up to `REPLICATE_TIMEOUT_MAX`.
 const REPLICATE_TIMEOUT_MIN: Duration = Duration::from_secs(30);
 pub(super) const REPLICATE_TIMEOUT_MAX: Duration = Duration::from_mins(30);
+/// An upper bound for the time that syncing an upload and recording it in the state may take.
+const RECORD_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the request to store a copy is retried on a node that keeps failing. Without retries, one broken connection
 /// could waste a long upload.
 const FAILING_MAX: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
+
+fn replicate_timeout(content: Content) -> Duration {
+    REPLICATE_TIMEOUT_MAX.min(REPLICATE_TIMEOUT_MIN + Duration::from_secs(content.bytes >> 20))
+}
 
 impl From<CopyError> for PutError {
     fn from(error: CopyError) -> Self {
@@ -54,15 +60,35 @@ impl<S: StateStore> Files<S> {
         // Catch up with the leader first, to learn the current voters. Otherwise a node that was cut off could count a
         // majority among voters that have since been replaced.
         self.core.catch_up().await?;
-        let content = self.finish(writer).await?;
-        let within = REPLICATE_TIMEOUT_MAX.min(REPLICATE_TIMEOUT_MIN + Duration::from_secs(content.bytes >> 20));
+        let content = writer.content();
+        self.pending
+            .begin(content.digest, replicate_timeout(content) + RECORD_TIMEOUT);
+        self.finish(writer).await?;
+        self.replicate_in_time(content).await?;
+        Ok(content)
+    }
+
+    /// Ends an upload that the state now references. After a slow one, an erasure may have removed the other copies.
+    pub(super) async fn confirm(&self, content: Content) -> Result<(), ReplicaError> {
+        if self.pending.end(content.digest) {
+            return Ok(());
+        }
+        match self.on_disk(move |dir| dir.hold(content)).await {
+            Ok(true) => self.replicate_in_time(content).await,
+            _ => Err(ReplicaError::NotReady(
+                "this node no longer has the uploaded file".to_owned(),
+            )),
+        }
+    }
+
+    async fn replicate_in_time(&self, content: Content) -> Result<(), ReplicaError> {
+        let within = replicate_timeout(content);
         let late = |_| {
             ReplicaError::NotReady(format!(
                 "no majority of the nodes has copied the file within {within:?}"
             ))
         };
-        timeout(within, self.replicate(content)).await.map_err(late)??;
-        Ok(content)
+        timeout(within, self.replicate(content)).await.map_err(late)?
     }
 
     /// Waits until a majority has the content. The remaining nodes finish their copies on their own.

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
 use quorate_state_machine::chat::files;
+use quorate_state_machine::disk_erasure::PrepareDiskErasure;
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::moderation::bulk_redactions::{RedactionStep, next_task};
 use quorate_state_machine::moderation::retention;
@@ -41,12 +42,17 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
         if !core.leads() {
             continue;
         }
+        // Read the request first, so that the work below includes all that was due when it was made.
+        let erasure = core.disk_erasure().and_then(|erasure| erasure.unprepared());
         // Take one step of each kind of work in turn, so that neither waits until the other is finished.
         while core.redact_next().await | core.clean_up_next().await {}
-        if trimmed.elapsed() >= TRIM_EVERY {
+        if trimmed.elapsed() >= TRIM_EVERY || erasure.is_some() {
             core.trim_rooms().await;
             core.sweep_files().await;
             trimmed = Instant::now();
+        }
+        if let Some(prepare) = erasure.map(PrepareDiskErasure::new) {
+            while let Some(Ok(Response::Swept(Swept { more: true }))) = core.propose_own(prepare.into()).await {}
         }
     }
 }
@@ -145,7 +151,10 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Proposes a command as this node. Returns `None` if no majority confirmed it, or this node has lost leadership.
-    async fn propose_own(&self, command: Command) -> Option<Result<Response, quorate_state_machine::Rejection>> {
+    pub(crate) async fn propose_own(
+        &self,
+        command: Command,
+    ) -> Option<Result<Response, quorate_state_machine::Rejection>> {
         let command = internal_command(command, INTERNAL_REQUEST_ID).encode();
         let deadline = Instant::now() + TIMEOUT;
         match self.proposer.propose(command.into(), deadline).await {

@@ -29,6 +29,7 @@ use crate::backup::newest::{BackupGauges, newest_backups};
 use crate::clock::wall_ms;
 use crate::cluster::join::JoinMode;
 use crate::config::Config;
+use crate::disk_erasure::Eraser;
 use crate::files::Files;
 use crate::lifecycle::awaiting_peers::AwaitingPeers;
 use crate::lifecycle::bootstrap_from_state::{SeedNode, bootstrap_with_progress};
@@ -61,10 +62,29 @@ const BACKLOG: i32 = 4096;
 
 type Core = NodeCore<RocksState>;
 
+/// The settings of a node that are not part of [`Config`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RunOptions {
+    /// Whether a node whose directory is empty replaces the member at its own address (see [`self_replacement`]).
+    pub replace_if_empty: bool,
+    /// The time after which deleted data is gone from the disks.
+    pub erase_within: Duration,
+}
+
+impl Default for RunOptions {
+    fn default() -> Self {
+        Self {
+            replace_if_empty: false,
+            erase_within: Duration::from_hours(48),
+        }
+    }
+}
+
 /// Runs a node until it gets a signal (`Ok`) or a fatal error (`Err`). `lines_dropped` returns how many log lines have
 /// been dropped since the process started.
 pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync + 'static) -> anyhow::Result<()> {
-    run_as(JoinMode::Added, config, lines_dropped).await
+    run_with(config, RunOptions::default(), lines_dropped).await
 }
 
 /// Like [`run`], but a node whose directory is empty replaces the member at its own address (see [`self_replacement`]).
@@ -72,15 +92,32 @@ pub async fn run_replacing_if_empty(
     config: Config,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
+    let options = RunOptions {
+        replace_if_empty: true,
+        ..RunOptions::default()
+    };
+    run_with(config, options, lines_dropped).await
+}
+
+/// Like [`run`], with further settings.
+pub async fn run_with(
+    config: Config,
+    options: RunOptions,
+    lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
+) -> anyhow::Result<()> {
+    if !options.replace_if_empty {
+        return run_as(JoinMode::Added, config, options, lines_dropped).await;
+    }
     let config = self_replacement::choose_id(config).await?;
     let data_dir = config.data_dir.clone();
-    let ended = run_as(JoinMode::AtOwnAddress, config, lines_dropped).await;
+    let ended = run_as(JoinMode::AtOwnAddress, config, options, lines_dropped).await;
     ended.map_err(|error| self_replacement::mark_if_id_must_change(&data_dir, error))
 }
 
 async fn run_as(
     joining: JoinMode,
     config: Config,
+    options: RunOptions,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
     let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
@@ -119,7 +156,7 @@ async fn run_as(
         bail!(refusal);
     }
     let metrics = Metrics::new(&registry).context("failed to set up metrics")?;
-    settings::register(&config, &registry).context("failed to set up the metrics of settings")?;
+    settings::register(&config, &options, &registry).context("failed to set up the metrics of settings")?;
     let state = StateOptions {
         block_cache_bytes: usize::try_from(config.block_cache_bytes).context("block-cache-bytes")?,
         ..StateOptions::default()
@@ -201,6 +238,8 @@ async fn run_as(
     Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
     let _hang_watch = DiskWatchdog::start(log.clone(), parts_fatal)?;
     let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
+    let _eraser = Eraser::start(&core, log.clone(), node_dir.clone(), options.erase_within, &registry)
+        .context("failed to set up the metrics of erasures")?;
     let gauges = Gauges {
         core: core.clone(),
         log: log.clone(),

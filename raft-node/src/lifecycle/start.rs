@@ -26,6 +26,7 @@ use crate::cluster::time::ClusterTime;
 use crate::cluster::versions::Supported;
 use crate::config::{Config, InitialMember};
 use crate::disk::{DiskGuard, FreeBytes, OldestUnsynced};
+use crate::disk_erasure::progress::ErasureProgress;
 use crate::lifecycle::background::BackgroundTasks;
 use crate::lifecycle::bootstrap::{bootstrap, wiped_message};
 use crate::lifecycle::self_replacement::mark_if_id_must_change;
@@ -203,6 +204,8 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),
             compaction: CompactionTrigger::default(),
+            snapshots: snapshots.clone(),
+            erasure: ErasureProgress::default(),
             versions,
             incoming_dir: snapshot_dir,
             tls: config.tls.clone(),

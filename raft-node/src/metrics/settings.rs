@@ -6,15 +6,17 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::config::Config;
 use crate::lifecycle::descriptors;
+use crate::lifecycle::serve::RunOptions;
 use crate::metrics::root_token;
 
-pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Result<()> {
+pub(crate) fn register(config: &Config, options: &RunOptions, registry: &Registry) -> prometheus::Result<()> {
     let opts = Opts::new(
         "quorate_setting_info",
         "Always 1. The labels are a setting that must be the same on all nodes, and its value. A list is shown as a digest.",
     );
     let settings = IntGaugeVec::new(opts, &["name", "value"])?;
-    for (name, value) in shared_settings(config) {
+    let erase_within = ("erase-within", format!("{}s", options.erase_within.as_secs()));
+    for (name, value) in shared_settings(config).into_iter().chain([erase_within]) {
         settings.with_label_values(&[name, &value]).set(1);
     }
     registry.register(Box::new(settings))?;

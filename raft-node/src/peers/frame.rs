@@ -149,6 +149,8 @@ pub enum Request {
         vote: Vote,
         entries: Vec<LogId>,
     },
+    /// Asks how far the peer has erased deleted data from its disk. Used from cluster version 5 on.
+    DiskErasure,
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -179,6 +181,13 @@ pub enum Reply {
     Report(Report),
     /// The reply to `Request::Refused`.
     RefusalReceived,
+    DiskErasure {
+        /// The latest request that the node has carried out.
+        finished: u64,
+        /// What the node is doing, or why it cannot continue.
+        detail: String,
+        is_blocked: bool,
+    },
 }
 
 /// What a node regularly tells the other members about itself.

@@ -126,7 +126,23 @@ async fn compact<S: StateStore>(
     purge_upto: Option<u64>,
 ) -> io::Result<()> {
     let began = Instant::now();
-    // This also syncs the state, so recovery after a crash does not need the entries that are purged below.
+    let covered = take_snapshot(core, snapshots).await?;
+    let purge_upto = purge_upto.map(|upto| upto.min(covered.saturating_sub(KEEP_ENTRIES_MIN)));
+    tracing::info!(
+        covered,
+        ?purge_upto,
+        ms = began.elapsed().as_millis(),
+        "took a snapshot"
+    );
+    if let Some(upto) = purge_upto.filter(|upto| *upto > 0) {
+        core.raft.trigger().purge_log(upto).await.map_err(io::Error::other)?;
+    }
+    Ok(())
+}
+
+/// Takes a snapshot and gives it to the Raft core. Returns the index of the last entry that it covers.
+pub(crate) async fn take_snapshot<S: StateStore>(core: &NodeCore<S>, snapshots: &Snapshots<S>) -> io::Result<u64> {
+    // This also syncs the state, so recovery after a crash does not need the entries that are purged afterwards.
     snapshots.prepare().await?;
     let applied = core.applied.borrow().index();
     let mut metrics = core.raft.metrics();
@@ -144,18 +160,7 @@ async fn compact<S: StateStore>(
         }
     };
     let snapshot = timeout(SNAPSHOT_TIMEOUT, taken).await.map_err(io::Error::other)?;
-    let covered = snapshot.map_or(0, |id| id.index);
-    let purge_upto = purge_upto.map(|upto| upto.min(covered.saturating_sub(KEEP_ENTRIES_MIN)));
-    tracing::info!(
-        covered,
-        ?purge_upto,
-        ms = began.elapsed().as_millis(),
-        "took a snapshot"
-    );
-    if let Some(upto) = purge_upto.filter(|upto| *upto > 0) {
-        core.raft.trigger().purge_log(upto).await.map_err(io::Error::other)?;
-    }
-    Ok(())
+    Ok(snapshot.map_or(0, |id| id.index))
 }
 
 #[cfg(test)]

@@ -97,6 +97,15 @@ impl<S: StateStore> Snapshots<S> {
         drop(before);
     }
 
+    /// Drops the files of the snapshots whose directory `is_old`. A new snapshot is taken when a node needs one.
+    pub(crate) fn discard_files(&self, is_old: impl Fn(&Path) -> bool) {
+        let mut kept = self.lock();
+        let Retained { newest, prepared, .. } = &mut *kept;
+        let before = [newest, prepared].map(|slot| slot.as_mut()?.snapshot.take_if(|files| is_old(files.path())));
+        drop(kept);
+        drop(before);
+    }
+
     /// Returns the newest snapshot. Takes one now if the newest has no files, or if there is none since an
     /// installation.
     pub async fn current(&self) -> io::Result<Option<Snapshot>> {

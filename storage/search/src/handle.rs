@@ -97,6 +97,7 @@ impl SearchIndexer {
             source: RwLock::new(Some(Box::new(source))),
             published: watch::Sender::new(Published::default()),
             wanted_revision: AtomicU64::new(0),
+            erase_through: AtomicU64::new(0),
             wake,
             all: Queue::new(ADMITTED_MAX, RUNNING_MAX),
             caller_queues: std::array::from_fn(|_| Queue::new(CALLER_ADMITTED_MAX, 1)),
@@ -129,6 +130,17 @@ pub struct Search(Arc<Shared>);
 impl Search {
     pub fn status(&self) -> Status {
         self.0.published.borrow().status
+    }
+
+    /// Waits until no file of the index has the words that were deleted up to `revision`. That may take long: indexing
+    /// stops while the disk is nearly full.
+    pub async fn erase_deleted(&self, revision: Revision) {
+        let mut shown = self.0.published.subscribe();
+        self.0.wanted_revision.fetch_max(revision.0, Ordering::Relaxed);
+        self.0.erase_through.fetch_max(revision.0, Ordering::Relaxed);
+        self.0.wake();
+        // This cannot fail, because `self` owns the sender.
+        drop(shown.wait_for(|shown| shown.erased_through >= revision.0).await);
     }
 
     /// Lets the index catch up with `position`, then searches it. Returns well before `deadline`, with the results
@@ -192,6 +204,8 @@ pub(crate) struct Shared {
     pub(crate) published: watch::Sender<Published>,
     /// The highest revision that a search has waited for.
     pub(crate) wanted_revision: AtomicU64,
+    /// The revision up to which deleted words must leave the files now.
+    pub(crate) erase_through: AtomicU64,
     wake: SyncSender<()>,
     all: Queue,
     caller_queues: [Queue; CALLER_QUEUES],
@@ -227,6 +241,8 @@ pub(crate) struct Published {
     /// Whether the index is unable to catch up soon. Searches then do not wait for it.
     pub(crate) is_lagging: bool,
     pub(crate) status: Status,
+    /// The revision up to which deleted words are known to be in no file.
+    pub(crate) erased_through: u64,
 }
 
 impl Published {

@@ -15,7 +15,7 @@ use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
 use crate::step::{Progress, step};
-use crate::writer::Writer;
+use crate::writer::{Erasure, Writer};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The bounds of the pause after a commit of the index. Within them, the pause lasts four times as long as the indexing
@@ -87,6 +87,8 @@ fn run_indexer(
     };
     let mut writer = Writer::new(index.clone())?;
     let (mut current_at, mut stored_at) = (Instant::now(), Instant::now());
+    // The revision that the running erasure covers.
+    let mut erasing = None;
     loop {
         if let Some(fault) = index.fault.get() {
             return Err(IndexError::Unusable(fault.clone()));
@@ -134,7 +136,18 @@ fn run_indexer(
                 failures: shown.status.failures,
             };
         });
+        let (wanted, erased) = (
+            shared.erase_through.load(Ordering::Relaxed),
+            shared.published.borrow().erased_through,
+        );
+        if erasing.is_none() && erased < wanted && wanted <= mark.revision {
+            erasing = Some(wanted);
+            writer.erasure = Some(Erasure::AwaitingMerges);
+        }
         writer.maintain(options.scrub_every, |bytes| shared.has_space_for(bytes))?;
+        if let Some(revision) = erasing.take_if(|_| writer.erasure.is_none()) {
+            shared.published.send_modify(|shown| shown.erased_through = revision);
+        }
         index.release_if_idle();
         if is_current && commits {
             std::thread::sleep((began.elapsed() * 4).clamp(COMMIT_PAUSE_MIN, COMMIT_PAUSE_MAX));

@@ -43,6 +43,18 @@ pub(crate) struct Writer {
     /// When segments were last rewritten to remove the words of deleted messages. `None` at startup, so that restarts
     /// do not postpone that work.
     scrubbed: Option<Instant>,
+    /// Set to remove the words of all deleted messages now. `maintain` clears it when that is done.
+    pub(crate) erasure: Option<Erasure>,
+}
+
+/// The stages of an erasure. Merges start only during `Rewriting`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Erasure {
+    /// The running merges must end first, because they may copy messages that were deleted after they began.
+    AwaitingMerges,
+    Rewriting,
+    /// The old files can be deleted as soon as no merge is running.
+    RemovingFiles,
 }
 
 struct Merge {
@@ -63,6 +75,7 @@ impl Writer {
             merges: Vec::new(),
             unscrubbed: Vec::new(),
             scrubbed: None,
+            erasure: None,
             index,
         })
     }
@@ -123,10 +136,24 @@ impl Writer {
                 }
             }
         }
+        if self.erasure == Some(Erasure::AwaitingMerges) && self.merges.is_empty() {
+            (self.erasure, self.scrubbed) = (Some(Erasure::Rewriting), None);
+        }
         if self.scrubbed.is_none_or(|at| at.elapsed() >= scrub_every) {
             let stained = self.segments.iter().filter(|segment| segment.has_deletes());
             self.unscrubbed = stained.map(SegmentMeta::id).collect();
             self.scrubbed = Some(Instant::now());
+        }
+        let is_scrubbed = |segment: &SegmentMeta| !self.unscrubbed.contains(&segment.id());
+        if self.erasure == Some(Erasure::Rewriting) && self.segments.iter().all(is_scrubbed) {
+            self.erasure = Some(Erasure::RemovingFiles);
+        }
+        if self.erasure == Some(Erasure::RemovingFiles) && self.merges.is_empty() {
+            (self.erasure, self.open) = (None, None);
+            self.remove_unused()?;
+        }
+        if self.erasure.is_some_and(|stage| stage != Erasure::Rewriting) {
+            return Ok(());
         }
         let stored: u64 = self.segments.iter().map(|segment| u64::from(segment.max_doc())).sum();
         for of in self.merge_candidates() {
@@ -147,9 +174,14 @@ impl Writer {
             }
         }
         if self.merges.is_empty() && self.used.elapsed() >= WRITER_IDLE_TIMEOUT && self.open.take().is_some() {
-            self.index.remove_unused()?;
-            self.disk_bytes = self.index.folder.bytes();
+            self.remove_unused()?;
         }
+        Ok(())
+    }
+
+    fn remove_unused(&mut self) -> tantivy::Result<()> {
+        self.index.remove_unused()?;
+        self.disk_bytes = self.index.folder.bytes();
         Ok(())
     }
 

@@ -173,6 +173,14 @@ impl FileDir {
         Ok(())
     }
 
+    /// Returns whether no copy of this content is stored, not even a damaged one. If so, its deletion is durable.
+    pub fn is_gone(&self, digest: Digest) -> io::Result<bool> {
+        if fs::exists(self.path(digest, INTACT_EXTENSION))? || fs::exists(self.path(digest, DAMAGED))? {
+            return Ok(false);
+        }
+        if_found(small_file::sync_dir(&self.shard_dir(digest.0[0]))).map(|_| true)
+    }
+
     /// Cancels the pending deletion of the uploaded file with this digest.
     pub fn spare(&self, digest: Digest) {
         self.unreferenced().remove(&digest);

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use super::cache::Budget;
 use super::convert::convert;
+use super::erasure::LogErasure;
 use super::mark::{Mark, MarkFile};
 use super::marked::Marked;
 use super::queue::{Queue, Recovered};
@@ -152,6 +153,18 @@ impl DiskLog {
     /// Writes the queued changes, then stops the writer. Later changes fail, but reads still work.
     pub fn close(&self) {
         self.handle.close();
+    }
+
+    /// Starts to erase the current entries from the disk. The caller then purges them, and calls
+    /// [`LogErasure::finish`]. Blocks, but does not delay other writes. Fails for a format 1 log.
+    pub fn start_erasure(&self) -> io::Result<LogErasure> {
+        match &self.handle.files {
+            Files::Segments(segments) => LogErasure::start(self.handle.queue.clone(), segments.clone()),
+            Files::Rocks(_) => Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                "the log still has its old format: restart the node to convert it",
+            )),
+        }
     }
 
     /// Returns [`LogStats::oldest_unsynced`]. Unlike [`Self::stats`], it never touches the disk, so it returns even

@@ -14,6 +14,7 @@
 mod cache;
 mod convert;
 mod disk_log;
+mod erasure;
 mod mark;
 mod marked;
 mod memory;
@@ -39,6 +40,7 @@ use tokio::sync::watch;
 #[doc(hidden)]
 pub use crate::released::log_names::*;
 pub use disk_log::DiskLog;
+pub use erasure::LogErasure;
 pub use memory::MemoryLog;
 pub use offline::{OfflineLog, inspect_log};
 pub use options::{LogOptions, LogStats, OnSync};

@@ -25,6 +25,8 @@ pub(super) enum Op {
         last: Option<LogId>,
     },
     Purge(LogId),
+    /// Continues the log in a new segment.
+    NewSegment,
     /// Changes nothing, but is acknowledged in queue order.
     Noop,
 }
@@ -316,6 +318,10 @@ impl Queue {
             inner.removals += 1;
             Op::Purge(upto)
         });
+    }
+
+    pub(super) fn begin_segment(&self, done: Done) {
+        self.change(self.lock(), 0, done, |_| Op::NewSegment);
     }
 
     /// Makes a change readable and queues it, atomically. If the log is closed or has failed, calls `done` with an

@@ -59,7 +59,7 @@ impl RocksWriter {
                     writes.put_cf(meta, key, record::encode_log_id(&key, upto));
                     writes.delete_range(record::record_key(group, 0), record::record_key(group, upto.index + 1));
                 }
-                Op::Noop => {}
+                Op::NewSegment | Op::Noop => {}
             }
         }
         if let Some(committed) = batch.committed {

@@ -1,5 +1,5 @@
-//! Two small files in the data directory: REFUSED (why the node must not start) and PEERS (the node's notes about its
-//! peers).
+//! Three small files in the data directory: REFUSED (why the node must not start), PEERS (the node's notes about its
+//! peers) and ERASED (the last erasure of deleted data that the node has finished).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,6 +10,7 @@ use crate::small_file;
 
 const REFUSED: &str = "REFUSED";
 const PEERS: &str = "PEERS";
+const ERASED: &str = "ERASED";
 
 impl NodeDir {
     /// Returns the reason stored by [`Self::store_refusal`], if this directory's node must never start again. Takes no
@@ -38,6 +39,20 @@ impl NodeDir {
         // Exclude other writers, which would use the same temporary file.
         let _one_writer = self.lock_identity();
         small_file::replace(&self.dir.join(PEERS), &lines)
+    }
+
+    /// Returns the values last passed to [`Self::store_erased`], or `None` if the file is missing or damaged.
+    pub fn erased(&self) -> Option<(u64, u64)> {
+        let lines = small_file::load(&self.dir.join(ERASED)).ok()??;
+        let number = |name: &str| lines.get(name)?.parse().ok();
+        number("request").zip(number("installed"))
+    }
+
+    /// Durably records that the node has carried out a request to erase deleted data. `installed` is the log index of
+    /// the snapshot that its state started from, or 0.
+    pub fn store_erased(&self, request: u64, installed: u64) -> io::Result<()> {
+        let lines = [("request", request.to_string()), ("installed", installed.to_string())];
+        small_file::replace(&self.dir.join(ERASED), &lines)
     }
 }
 

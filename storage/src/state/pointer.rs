@@ -94,7 +94,7 @@ impl Pointer {
     }
 }
 
-fn is_generation(path: &Path) -> bool {
+pub(super) fn is_generation(path: &Path) -> bool {
     path.file_name()
         .is_some_and(|name| name.to_string_lossy().starts_with("gen-"))
 }

@@ -10,6 +10,8 @@
 //! RocksDB verifies the checksum of every block that it reads (`verify_checksums`), so damage causes an error and never
 //! a wrong result. See [`super::rocks_options`] for the layout of the tables.
 
+mod erasure;
+
 use std::fs::DirEntry;
 use std::io;
 use std::os::unix::fs::MetadataExt;

@@ -17,6 +17,10 @@ use crate::small_file;
 /// them.
 pub(super) const RANGES_IN_MEMORY_MAX: usize = 500;
 
+/// RocksDB starts a new MANIFEST once the current one has this size and twice its initial size. The limit is low because
+/// an erasure has to reach it: the MANIFEST has the first and last key of each table, also of deleted tables.
+pub(super) const MANIFEST_BYTES: usize = 128 << 10;
+
 pub(super) fn read_options() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_verify_checksums(true);
@@ -43,10 +47,13 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // to compress well.
     tables.set_block_size(16 << 10);
 
-    // The `rocksdb` crate has no setter for this option, so it is passed as a string.
+    // The `rocksdb` crate has no setter for these options, so they are passed as a string.
     let mut db = base_options()
-        .get_options_from_string(format!("memtable_max_range_deletions={RANGES_IN_MEMORY_MAX}"))
-        .expect("RocksDB knows the option");
+        .get_options_from_string(format!(
+            "memtable_max_range_deletions={RANGES_IN_MEMORY_MAX};max_manifest_space_amp_pct=100"
+        ))
+        .expect("RocksDB knows the options");
+    db.set_max_manifest_file_size(MANIFEST_BYTES);
     db.create_if_missing(true);
     db.set_block_based_table_factory(&tables);
     db.set_write_buffer_size(options.write_buffer_bytes);

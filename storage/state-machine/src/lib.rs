@@ -11,6 +11,7 @@ pub mod accounts;
 mod attributes;
 pub mod bus;
 pub mod chat;
+pub mod disk_erasure;
 pub mod engine;
 pub mod entity;
 pub mod event;

@@ -18,9 +18,15 @@ pub type Pieces<'a> = BoxStream<'a, io::Result<Bytes>>;
 
 pub trait FileStore: Send + Sync + 'static {
     /// Stores the bytes and returns once they are synced on a majority of the nodes. They are removed unless the state
-    /// refers to them within an hour. The caller limits the size and duration of `bytes` by ending the stream with an
-    /// error.
+    /// refers to them soon: see [`Self::confirm`]. The caller limits the size and duration of `bytes` by ending the
+    /// stream with an error.
     fn put<'a>(&'a self, bytes: Pieces<'a>) -> BoxFuture<'a, Result<Content, PutError>>;
+
+    /// Must be called once the state refers to bytes that [`Self::put`] has stored. It stores them again if the nodes
+    /// may have erased them in between. The default does nothing.
+    fn confirm(&self, _content: Content) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// Reads `range`, which must be in bounds, from the bytes of a file that the state refers to. Missing or damaged
     /// data is fetched from another node; damaged bytes are never returned. Fails with `NotReady` if no reachable node

@@ -14,6 +14,7 @@ use super::{sniff, thumbnails};
 use crate::context::Context;
 use crate::dispatch::{Committed, Consistency, WriteTerms};
 use crate::error::Error;
+use crate::replica::ReplicaError;
 use crate::service::Service;
 
 pub use super::incoming::check_size;
@@ -103,6 +104,10 @@ pub async fn record(
         .into_typed::<AddFile>()?;
     if !upload.is_repeated {
         service.files.unrecorded.recorded(upload.user, upload.content.bytes);
+        if let Err(error) = store(service)?.confirm(upload.content).await {
+            let unknown = ReplicaError::CommitUnknown(error.to_string());
+            return Err(Error::from_replica(unknown, false, ""));
+        }
     }
     Ok(committed)
 }

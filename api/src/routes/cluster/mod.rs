@@ -1,6 +1,7 @@
 //! Routes for operators: the cluster, its nodes, backups, health checks and metrics.
 
 mod backup;
+mod disk_erasure;
 mod health;
 mod metrics;
 mod nodes;
@@ -11,6 +12,7 @@ use super::Table;
 pub(super) fn routes(mut table: Table) -> Table {
     table = status::routes(table);
     table = nodes::routes(table);
+    table = disk_erasure::routes(table);
     table = backup::routes(table);
     table = health::routes(table);
     metrics::routes(table)

@@ -95,7 +95,7 @@ pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
 /// An empty JSON object.
 #[derive(Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Nothing {}
+pub(super) struct Nothing {}
 
 /// Starts a snapshot on this node, whether or not it is the leader.
 pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {

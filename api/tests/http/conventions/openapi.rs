@@ -403,6 +403,8 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("POST", "/v1/cluster/transfer", None, 200),
         ("POST", "/v1/cluster/snapshot", Some(json!({})), 202),
         ("GET", "/v1/cluster/verify", None, 200),
+        ("POST", "/v1/cluster/erase", Some(json!({})), 202),
+        ("GET", "/v1/cluster/erase", None, 200),
         ("GET", "/v1/backup", None, 200),
         ("GET", "/v1/backup/0198/1", None, 200),
         ("GET", "/livez", None, 200),

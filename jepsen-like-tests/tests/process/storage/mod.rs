@@ -3,5 +3,6 @@
 pub(crate) mod backup;
 mod bucket;
 mod damaged_files;
+mod erasure;
 mod files;
 mod full_disks;

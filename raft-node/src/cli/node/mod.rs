@@ -2,7 +2,7 @@
 
 mod add;
 mod join;
-mod progress;
+pub(super) mod progress;
 mod remove;
 mod replace;
 mod snapshot;

@@ -1,5 +1,5 @@
-//! Shows the progress of a membership change on standard error: a spinner on a terminal, otherwise at most one line
-//! every few seconds. Shows nothing with `--output json`, because programs parse standard error for errors.
+//! Shows the progress of a membership change or an erasure on standard error: a spinner on a terminal, otherwise at
+//! most one line every few seconds. Shows nothing with `--output json`, because programs parse standard error for errors.
 
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
@@ -12,14 +12,14 @@ const LINE_PAUSE: Duration = Duration::from_secs(3);
 /// The time between two frames of the spinner.
 const SPINNER_INTERVAL: Duration = Duration::from_millis(100);
 
-pub(super) enum Progress {
+pub(crate) enum Progress {
     Nothing,
     Spinner(ProgressBar),
     Lines { last: Option<(Instant, String)> },
 }
 
 impl Progress {
-    pub(super) fn new(format: Format) -> Self {
+    pub(crate) fn new(format: Format) -> Self {
         if format == Format::Json {
             return Self::Nothing;
         }
@@ -33,7 +33,7 @@ impl Progress {
         Self::Spinner(spinner)
     }
 
-    pub(super) fn report(&mut self, words: &str) {
+    pub(crate) fn report(&mut self, words: &str) {
         let words = escape_text(words);
         match self {
             Self::Nothing => {}

@@ -14,6 +14,7 @@ use quorate_state_machine::limits::{SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
 use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;
 use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
+use raft_node::lifecycle::serve::RunOptions;
 
 use super::settings::Settings;
 use super::settings::accounts::{AccountSettings, Auth, SignUp};
@@ -22,6 +23,17 @@ use super::settings::web::WebSettings;
 use super::{issuers, root_token};
 
 impl Settings {
+    /// Returns the settings that are not part of the configuration, with their defaults.
+    pub(super) fn run_options(&self) -> Result<RunOptions, InvalidConfig> {
+        let mut options = RunOptions::default();
+        options.replace_if_empty = self.node.replace_if_empty.unwrap_or(false);
+        if let Some(text) = &self.storage.erase_within {
+            options.erase_within = duration::parse_with_unit(text, duration::SECOND * 10..=duration::DAY * 365)
+                .map_err(|why| InvalidConfig(format!("erase-within: {text:?} is invalid: {why}")))?;
+        }
+        Ok(options)
+    }
+
     /// Fills in the defaults and validates the resulting configuration.
     pub(super) fn into_config(self) -> Result<Config, InvalidConfig> {
         let (node, storage, limits) = (self.node, self.storage, self.limits);

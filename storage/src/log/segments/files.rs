@@ -7,6 +7,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::JoinHandle;
 
@@ -24,11 +25,15 @@ const SUFFIX: &str = "log";
 
 /// The spare files: segments whose entries are purged and whose files can be reused.
 #[derive(Debug)]
-pub(super) struct Spares {
+pub(in crate::log) struct Spares {
     dir: PathBuf,
     segment_bytes: u64,
     /// The numbers of the spare segments. Locked for look-ups and while files are deleted.
     numbers: Mutex<BTreeSet<u64>>,
+    /// While this is set, new segments get new files.
+    pub(in crate::log) is_reuse_paused: AtomicBool,
+    /// Whether the next segment's file is being prepared. Beginning that segment would make the writer wait.
+    pub(in crate::log) is_preparing: AtomicBool,
 }
 
 /// The origin of a new segment's file.
@@ -46,6 +51,8 @@ impl Spares {
             dir: dir.to_owned(),
             segment_bytes,
             numbers: Mutex::new(numbers.into_iter().collect()),
+            is_reuse_paused: AtomicBool::new(false),
+            is_preparing: AtomicBool::new(false),
         };
         spares.trim();
         spares
@@ -72,10 +79,23 @@ impl Spares {
         }
     }
 
+    /// Durably deletes the files of all segments before `first`, which must not be needed. Reuse must be paused.
+    pub(in crate::log) fn remove_before(&self, first: u64) -> io::Result<()> {
+        for number in numbers(&self.dir)?.range(..first) {
+            self.numbers().remove(number);
+            match fs::remove_file(path_of(&self.dir, *number)) {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+                _ => {}
+            }
+        }
+        small_file::sync_dir(&self.dir)
+    }
+
     fn take(&self, number: u64) -> Origin {
         let mut numbers = self.numbers();
         match numbers.remove(&number) {
             true => Origin::Existing,
+            false if self.is_reuse_paused.load(Ordering::SeqCst) => Origin::New,
             false => numbers.pop_first().map_or(Origin::New, Origin::Spare),
         }
     }
@@ -127,9 +147,14 @@ impl Files {
     }
 
     fn prepare(&mut self, number: u64) -> impl FnOnce() -> io::Result<File> + Send + 'static {
-        let (dir, bytes) = (self.spares.dir.clone(), self.bytes_of(number));
-        let from = self.spares.take(number);
-        move || make(&dir, number, bytes, from)
+        let (spares, bytes) = (self.spares.clone(), self.bytes_of(number));
+        let from = spares.take(number);
+        spares.is_preparing.store(true, Ordering::SeqCst);
+        move || {
+            let made = make(&spares.dir, number, bytes, from);
+            spares.is_preparing.store(false, Ordering::SeqCst);
+            made
+        }
     }
 }
 

@@ -37,7 +37,7 @@ use crate::small_file;
 #[derive(Debug)]
 pub(super) struct Segments {
     dir: PathBuf,
-    spares: Arc<Spares>,
+    pub(super) spares: Arc<Spares>,
     /// The lock is held for look-ups only.
     shared: Mutex<Shared>,
     /// The log's file lock, held as long as a reader or the writer exists.
@@ -168,9 +168,14 @@ impl Segments {
     }
 
     /// Returns the number of the oldest needed segment, or `u64::MAX` if there is none.
-    fn first_segment(&self) -> u64 {
+    pub(super) fn first_segment(&self) -> u64 {
         let shared = self.shared();
         shared.numbers.first().copied().unwrap_or(u64::MAX)
+    }
+
+    /// Returns the number of the segment that is being written, or 0 if there is none.
+    pub(super) fn last_segment(&self) -> u64 {
+        self.shared().numbers.last().copied().unwrap_or(0)
     }
 
     fn damaged(&self, index: u64) -> io::Error {
@@ -211,14 +216,18 @@ pub(super) struct Writer {
 
 impl Backend for Writer {
     fn write(&mut self, batch: &Batch, sync: bool) -> io::Result<()> {
-        let changes = changes(batch);
+        let mut changes = changes(batch);
+        if changes.is_empty() {
+            // A segment counts only if a record follows its header.
+            changes.push(PendingRecord::Other(Change::Committed(self.state.committed)));
+        }
         let mut next_record = self.tail.next_record;
         let bytes: usize = changes.iter().map(PendingRecord::bytes).sum();
         let full = self.tail.offset.saturating_add(bytes as u64) > self.files.bytes_of(self.tail.segment);
         // If the batch purges whole segments, begin a new segment. The purged segments can be released once the new
         // segment's first record says that they are not needed.
         let first_needed = self.first_needed(batch);
-        let begins = full || first_needed.is_some();
+        let begins = full || first_needed.is_some() || batch.ops.contains(&Op::NewSegment);
         let segment = self.tail.segment + u64::from(begins);
         let first_segment = first_needed
             .unwrap_or_else(|| self.segments.first_segment())
@@ -278,14 +287,16 @@ impl Backend for Writer {
 }
 
 impl Writer {
-    /// Returns the first segment that is still needed after `batch`, or `None` if the batch purges no whole segment.
+    /// Returns the first segment that is still needed after `batch`, or `None` if the batch releases no segment.
     fn first_needed(&self, batch: &Batch) -> Option<u64> {
-        let upto = batch.ops.iter().rev().find_map(|op| match op {
-            Op::Purge(upto) => Some(upto.index),
+        let first_kept = batch.ops.iter().filter_map(|op| match op {
+            Op::Purge(upto) => Some(upto.index + 1),
+            Op::NewSegment => Some(0),
             _ => None,
-        })?;
+        });
+        let first_kept = first_kept.max()?;
         let shared = self.segments.shared();
-        let run = shared.runs.iter().find(|run| run.next > upto + 1);
+        let run = shared.runs.iter().find(|run| run.next > first_kept);
         let needed = run.map_or(u64::MAX, |run| run.segment);
         (*shared.numbers.first()? < needed).then_some(needed)
     }
@@ -309,7 +320,7 @@ impl Writer {
                     self.state.purged = Some(*upto);
                     shared.runs.purge(upto.index + 1);
                 }
-                Op::Noop => {}
+                Op::NewSegment | Op::Noop => {}
             }
         }
         self.state.last = batch.end;
@@ -352,7 +363,7 @@ fn changes(batch: &Batch) -> Vec<PendingRecord<'_>> {
                 last: *last,
             })),
             Op::Purge(upto) => steps.push(PendingRecord::Other(Change::Purge(*upto))),
-            Op::Noop => {}
+            Op::NewSegment | Op::Noop => {}
         }
     }
     if let Some(committed) = batch.committed {

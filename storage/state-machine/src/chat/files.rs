@@ -14,9 +14,10 @@ use bincode::{Decode, Encode};
 
 pub use self::access::{GetFile, ReadableFile};
 pub(crate) use self::references::{
-    DroppedRoomRow, FileRoomRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
+    DroppedRoomRow, FileRoomRow, ReleasedRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
     remove_references,
 };
+pub(crate) use self::sweep::remove_released;
 pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};

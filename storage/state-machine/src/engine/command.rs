@@ -32,6 +32,7 @@ use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
 use crate::chat::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
 use crate::chat::threads::ReadThread;
+use crate::disk_erasure::{EraseDisks, PrepareDiskErasure};
 use crate::engine::apply::timers::Tick;
 use crate::engine::apply::{
     Acquired, AppliedAny, Changed, CommandProperties, Context, Deleted, DirectRoom, Idempotent, Joined, Renewed,
@@ -380,4 +381,6 @@ commands! {
     ContinueCleanup -> Swept, once;
     UpdatePolicy -> Box<Policy>, keyed;
     UpdateGuest -> User, keyed;
+    EraseDisks -> Changed, keyed;
+    PrepareDiskErasure -> Swept, once;
 }

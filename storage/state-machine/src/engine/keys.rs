@@ -21,13 +21,16 @@ use crate::bus::records::{RecordRow, RecordTimerRow};
 use crate::bus::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
 use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::chat::direct::DirectRow;
-use crate::chat::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnreferencedRow, UsageRow};
+use crate::chat::files::{
+    DroppedRoomRow, FileId, FileRoomRow, FileRow, ReleasedRow, RoomFileRow, UnreferencedRow, UsageRow,
+};
 use crate::chat::invitations::{InvitationRow, UserInvitationRow};
 use crate::chat::mentions::{MentionRow, ThreadMentionRow};
 use crate::chat::pins::PinRow;
 use crate::chat::push::{DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, PushKeyRow, PushSettingsRow};
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
 use crate::chat::threads::{LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
+use crate::disk_erasure::DiskErasure as DiskErasureRow;
 use crate::engine::codec::Kind;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::*;
@@ -169,6 +172,8 @@ keys! {
     KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
     /// The policy. The row is absent until an admin chooses one.
     Policy {} = 0x07, PolicyRow = 215, Nothing;
+    /// The latest request to erase deleted data from the disks.
+    DiskErasure {} = 0x08, DiskErasureRow = 240, Nothing;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, Nothing;
@@ -308,6 +313,8 @@ keys! {
     DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
     /// The removal queue of files without references.
     Unnamed { goes_ms: u64, file: FileId } = 0x76, UnreferencedRow = 146, Nothing;
+    /// Marks a file in the removal queue that has had a reference, unlike a new upload.
+    Released { file: FileId } = 0x09, ReleasedRow = 241, Nothing;
     /// The size and number of the user's files, for the quota.
     Usage { user: UserId } = 0x77, UsageRow = 147, User;
 

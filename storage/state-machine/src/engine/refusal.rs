@@ -420,6 +420,7 @@ pub enum PrivilegedAction {
     WriteAudit,
     Notify,
     Policy,
+    EraseDisks,
 }
 
 impl Refusal {
@@ -788,6 +789,7 @@ impl PrivilegedAction {
             }
             PrivilegedAction::WriteAudit => "only a node may write to the audit",
             PrivilegedAction::Policy => "only admins and root may see or change the policy, or say who is a guest",
+            PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",
         }
     }

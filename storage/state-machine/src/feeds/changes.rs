@@ -367,6 +367,7 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         | Touched::Left { .. }
         | Touched::Unread { .. }
         | Touched::Audit
+        | Touched::DiskErasure
         | Touched::Queues
         | Touched::Policy => return None,
     })

@@ -109,6 +109,8 @@ pub enum Touched {
     Queues,
     /// The policy changed.
     Policy,
+    /// An erasure of the disks was requested or prepared.
+    DiskErasure,
 }
 
 /// Writes the journal row for a log entry. Call it once per entry, after the entry's last command.

@@ -49,6 +49,7 @@ scripts! {
     consumers
     deletion
     direct_rooms
+    disk_erasure
     edits
     elections
     expiry

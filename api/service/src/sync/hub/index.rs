@@ -374,6 +374,7 @@ impl Index {
             | Touched::Data { .. }
             | Touched::Invitation { .. }
             | Touched::Files
+            | Touched::DiskErasure
             | Touched::Report { .. }
             | Touched::Named { .. }
             | Touched::Queues

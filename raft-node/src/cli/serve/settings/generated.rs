@@ -71,7 +71,7 @@ fn the_defaults_in_the_example_are_those_that_a_node_uses() {
             parse_filter(settings.logs.log_filter.as_deref()).map(|filter| filter.to_string()),
             settings.logs.log_format,
             settings.node.worker_threads,
-            settings.node.replace_if_empty.unwrap_or(false),
+            settings.run_options(),
         );
         (settings.into_config().expect("a valid configuration"), others)
     };

@@ -22,6 +22,10 @@ pub(crate) struct StorageSettings {
     /// [default: 100000000]
     #[arg(long, env = "QUORATE_JOURNAL_CHANGES_MAX", value_name = "N")]
     pub(crate) journal_changes_max: Option<u64>,
+    /// Deleted and redacted data is gone from the disks after this time, from 10s to 365d. If anything was written,
+    /// each node rewrites its data twice in this time [default: 48h]
+    #[arg(long, env = "QUORATE_ERASE_WITHIN", value_name = "TIME")]
+    pub(crate) erase_within: Option<String>,
     /// With less free disk space than this, the node refuses writes with HTTP status 507. Deletions still work
     /// [default: 268435456, which is 256 MiB]
     #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]

@@ -9,7 +9,7 @@ use crate::engine::apply::Context;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::version::FILES;
+use crate::engine::version::{DISK_ERASURE, FILES};
 use crate::engine::view::View;
 use crate::ids::RoomId;
 
@@ -33,11 +33,14 @@ pub(crate) struct DroppedRoomRow {}
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UnreferencedRow {}
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ReleasedRow {}
+
 /// Writes a file's row and updates its entry in the removal queue.
 pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     let file = row.file.id;
     if let Some(goes_ms) = row.remove_at_ms.take() {
-        context.delete(at::Unnamed { goes_ms, file });
+        dequeue(context, at::Unnamed { goes_ms, file });
     }
     if row.rooms == 0 && row.avatars == 0 {
         let goes_ms = context.now_ms().saturating_add(UNREFERENCED_TTL_MS);
@@ -45,6 +48,22 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
         row.remove_at_ms = Some(goes_ms);
     }
     context.put(at::File { file }, &row);
+}
+
+/// Like [`put`], for a file that has just lost a reference.
+fn put_released<V: View>(context: &mut Context<'_, V>, row: FileRow) {
+    if row.rooms == 0 && row.avatars == 0 && context.version >= DISK_ERASURE {
+        context.put(at::Released { file: row.file.id }, &ReleasedRow {});
+    }
+    put(context, row);
+}
+
+/// Takes a file out of the removal queue.
+pub(super) fn dequeue<V: View>(context: &mut Context<'_, V>, entry: at::Unnamed) {
+    context.delete(entry);
+    if context.version >= DISK_ERASURE {
+        context.delete(at::Released { file: entry.file });
+    }
 }
 
 /// Adds references to the files of a new message, and returns the packed files for the message row. The caller must be
@@ -118,7 +137,7 @@ pub(super) fn release_from_room<V: View>(
     context.delete(at::RoomFile { room, file });
     let mut row = context.read().require(at::File { file })?;
     row.rooms -= 1;
-    put(context, row);
+    put_released(context, row);
     Ok(())
 }
 
@@ -153,7 +172,7 @@ pub(crate) fn change_avatar<V: View>(
     if let Some(Ok(file)) = from.map(str::parse) {
         let mut row = context.read().require(at::File { file })?;
         row.avatars -= 1;
-        put(context, row);
+        put_released(context, row);
     }
     Ok(())
 }

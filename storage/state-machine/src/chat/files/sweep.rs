@@ -63,11 +63,25 @@ pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> 
     Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty())
 }
 
+/// Removes some of the files that have lost their last reference, before their day is over. Returns whether more may be
+/// left.
+pub(crate) fn remove_released<V: View>(context: &mut Context<'_, V>) -> Result<bool, Fatal> {
+    let released: Vec<at::Released> = first(&context.read(), &KeyGroup::all::<at::Released>(), SWEPT_MAX)?;
+    for &at::Released { file } in &released {
+        match context.read().row(at::File { file })?.and_then(|row| row.remove_at_ms) {
+            Some(goes_ms) => remove(context, at::Unnamed { goes_ms, file })?,
+            None => context.delete(at::Released { file }),
+        }
+        context.touch(Touched::Files);
+    }
+    Ok(released.len() == SWEPT_MAX)
+}
+
 fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result<(), Fatal> {
     let key = at::File { file: unnamed.file };
     let row = context.read().require(key)?;
     context.delete(key);
-    context.delete(unnamed);
+    references::dequeue(context, unnamed);
     let key = at::Usage { user: row.sender };
     // The sender may have been deleted.
     if let Some(mut usage) = context.read().row(key)? {

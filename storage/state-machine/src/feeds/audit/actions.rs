@@ -80,6 +80,7 @@ actions! {
     DeleteIncoming = "incoming.delete";
     RemoveReaction = "reaction.remove";
     UpdatePolicy = "policy.update";
+    EraseDisks = "cluster.erase";
 }
 
 /// A detail of an audited action. Tags are never reused.
@@ -242,6 +243,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
                 [room(&it.room)].into_iter().chain(sender).collect(),
             )
         }
+        Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::BreakLock(it) => (AuditAction::BreakLock, vec![AuditDetail::Lock(it.lock.clone())]),
         Command::PutGroup(it) => (AuditAction::PutGroup, named(&it.group, it.wanted.room.as_ref())),
         Command::PutHook(it) => (AuditAction::PutHook, named(&it.hook, it.wanted.room.as_ref())),
@@ -291,6 +293,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::KeepPlace(_)
         | Command::TrimRoom(_)
         | Command::SweepFiles(_)
+        | Command::PrepareDiskErasure(_)
         | Command::AdvanceRedactions(_)
         | Command::ContinueCleanup(_)
         | Command::KeepAudit(_)

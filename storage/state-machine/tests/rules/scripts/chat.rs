@@ -1,5 +1,6 @@
 //! Script verbs for rooms, members, messages, receipts and files.
 
+use quorate_state_machine::disk_erasure::{EraseDisks, PrepareDiskErasure};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::moderation::bulk_redactions::Sender;
@@ -127,6 +128,8 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             files::upload(id, &content, part.number("quota").unwrap_or(u64::MAX))
         }
         "sweep-files" => quorate_state_machine::SweepFiles.into(),
+        "erase-disks" => EraseDisks::default().into(),
+        "prepare-erasure" => PrepareDiskErasure::new(Revision(word(part).parse().unwrap())).into(),
         _ => return None,
     })
 }

@@ -1,0 +1,120 @@
+//! Erases deleted data from this node's disk when the state has a request for it (docs/adr/0024-erasing-disks.md).
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `schedule` | when the leader makes a request by itself, and when each node starts |
+//! | `steps` | the work on the state, the snapshots, the files, the search index and the log |
+//! | `progress` | what this node has finished, and asking the other nodes for the same |
+
+pub(crate) mod progress;
+mod schedule;
+mod steps;
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use prometheus::{IntGauge, Registry};
+use quorate_state_machine::disk_erasure::{self, DiskErasure};
+use quorate_state_machine::{Revision, SpaceId};
+use quorate_storage::block_in_place;
+use quorate_storage::log::DiskLog;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::{RocksState, StateStore};
+use tokio::time::sleep;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use self::progress::Finished;
+use crate::node::NodeCore;
+use crate::tasks::{run_blocking_io, spawn_critical};
+
+/// How often the state is checked for a request. A check is one read.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) struct Eraser {
+    core: Arc<NodeCore<RocksState>>,
+    log: DiskLog,
+    dir: Arc<NodeDir>,
+    /// The value of `--erase-within`.
+    within: Duration,
+    /// Cancelled when the process is about to exit and needs no more syncs of the state.
+    exiting: CancellationToken,
+}
+
+impl Eraser {
+    /// Starts the tasks. Dropping the result aborts a rewrite of the state, which would otherwise delay the exit.
+    pub(crate) fn start(
+        core: &Arc<NodeCore<RocksState>>,
+        log: DiskLog,
+        dir: Arc<NodeDir>,
+        within: Duration,
+        registry: &Registry,
+    ) -> prometheus::Result<DropGuard> {
+        let overdue = IntGauge::new(
+            "quorate_disk_erasure_overdue",
+            "1 if this node is late with erasing deleted data from its disk.",
+        )?;
+        registry.register(Box::new(overdue.clone()))?;
+        if let Some((request, installed)) = block_in_place(|| dir.erased()) {
+            core.erasure.finish(Finished { request, installed });
+        }
+        let exiting = CancellationToken::new();
+        let eraser = Arc::new(Self {
+            core: core.clone(),
+            log,
+            dir,
+            within,
+            exiting: exiting.clone(),
+        });
+        let on_fatal = || core.on_fatal.clone();
+        spawn_critical("scheduling erasures", on_fatal(), eraser.clone().keep_schedule(overdue));
+        spawn_critical("erasing deleted data", on_fatal(), eraser.keep_erasing());
+        Ok(exiting.drop_guard())
+    }
+
+    async fn keep_erasing(self: Arc<Self>) {
+        while let Some(request) = self.next_poll().await {
+            let finished = Revision(self.core.finished_erasure());
+            if request.prepared > finished && self.may_start(&request, finished) {
+                let erased = self
+                    .core
+                    .stopping
+                    .run_until_cancelled(self.erase(request.prepared))
+                    .await;
+                if let Some(Err(error)) = erased {
+                    tracing::info!(%error, "the erasure of deleted data was interrupted and will start again");
+                }
+                self.core.erasure.set_step(None, false);
+            }
+        }
+    }
+
+    /// Carries out a request. After a crash the node starts it again, because only the end is recorded.
+    async fn erase(&self, request: Revision) -> io::Result<()> {
+        tracing::info!(%request, "erasing deleted data from the disk");
+        let (request, installed) = (request.0, self.core.installed_index());
+        self.run_steps().await?;
+        let store = || {
+            let dir = self.dir.clone();
+            run_blocking_io(move || dir.store_erased(request, installed))
+        };
+        self.step("recording the erasure", store).await?;
+        self.core.erasure.finish(Finished { request, installed });
+        tracing::info!(request, "erased deleted data from the disk");
+        Ok(())
+    }
+
+    /// Waits for the next check, and returns the latest request. Returns `None` if the node stops.
+    async fn next_poll(&self) -> Option<DiskErasure> {
+        self.core.stopping.run_until_cancelled(sleep(POLL_INTERVAL)).await?;
+        self.core.disk_erasure()
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Returns the latest request in this node's state. If the state cannot be read, stops the node and returns `None`.
+    pub(crate) fn disk_erasure(&self) -> Option<DiskErasure> {
+        let read = self.state.read(|view| disk_erasure::current(view, SpaceId::MAIN));
+        read.map_err(|error| (self.on_fatal)(error.to_string())).ok()
+    }
+}

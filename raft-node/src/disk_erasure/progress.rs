@@ -1,0 +1,111 @@
+//! How far each node has erased deleted data from its disk.
+
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_service::replica::DiskProgress;
+use quorate_state_machine::engine::version::DISK_ERASURE;
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::peers::Purpose;
+use crate::peers::frame::{Reply, Request};
+
+/// How long a node may take to answer before it counts as unreachable.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// This node's progress. The lock is held only for a look-up, never across an await.
+#[derive(Debug, Default)]
+pub(crate) struct ErasureProgress(Mutex<Known>);
+
+#[derive(Debug, Default)]
+struct Known {
+    finished: Finished,
+    /// What the node is doing, or why it cannot continue.
+    step: Option<String>,
+    is_blocked: bool,
+}
+
+/// A request that this node has carried out.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Finished {
+    pub(super) request: u64,
+    /// The log index of the snapshot that the erased state started from, or 0.
+    pub(super) installed: u64,
+}
+
+impl ErasureProgress {
+    pub(super) fn finish(&self, finished: Finished) {
+        self.known().finished = finished;
+    }
+
+    pub(super) fn set_step(&self, step: Option<String>, is_blocked: bool) {
+        let mut known = self.known();
+        (known.step, known.is_blocked) = (step, is_blocked);
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.0.lock().expect("no panic while the lock is held")
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Returns the latest request that this node has carried out. It is 0 if a snapshot was installed since, because
+    /// its sender may not have erased it yet.
+    pub(super) fn finished_erasure(&self) -> u64 {
+        let Finished { request, installed } = self.erasure.known().finished;
+        if installed == self.installed_index() {
+            request
+        } else {
+            0
+        }
+    }
+
+    pub(super) fn installed_index(&self) -> u64 {
+        self.state.installed().map_or(0, |id| id.index)
+    }
+
+    /// Returns this node's answer to [`Request::DiskErasure`].
+    pub(crate) fn erasure_reply(&self) -> Reply {
+        let (finished, request) = (self.finished_erasure(), self.disk_erasure().unwrap_or_default());
+        let idle = match request.unprepared() {
+            Some(_) => "waiting for the leader to finish deletions",
+            None => "waiting to start",
+        };
+        let known = self.erasure.known();
+        Reply::DiskErasure {
+            finished,
+            detail: known.step.clone().unwrap_or_else(|| idle.to_owned()),
+            is_blocked: known.is_blocked,
+        }
+    }
+
+    /// Asks all members for their progress, concurrently.
+    pub(crate) async fn poll_erasure(&self, deadline: Instant) -> Vec<(u64, DiskProgress)> {
+        // An older build could not decode the request.
+        if self.applied.borrow().version < DISK_ERASURE {
+            return Vec::new();
+        }
+        let within = REPLY_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
+        let asked = self.book.members().into_keys().map(|id| async move {
+            let reply = match id == self.book.id {
+                true => Ok(self.erasure_reply()),
+                false => self.pool.call(id, Purpose::Forward, Request::DiskErasure, within).await,
+            };
+            let mut progress = DiskProgress::default();
+            (progress.finished, progress.detail, progress.is_blocked) = match reply {
+                Ok(Reply::DiskErasure {
+                    finished,
+                    detail,
+                    is_blocked,
+                }) => (Some(finished), detail, is_blocked),
+                Ok(other) => (None, format!("unexpected reply {other:?}"), false),
+                Err(error) => (None, error.to_string(), false),
+            };
+            (id, progress)
+        });
+        join_all(asked).await
+    }
+}

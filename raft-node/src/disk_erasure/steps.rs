@@ -1,0 +1,120 @@
+//! The steps of an erasure. Each removes from one place all that was deleted before the erasure began.
+
+use std::collections::BTreeSet;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use quorate_storage::block_in_place;
+use quorate_storage::log::LogStore;
+use tokio::time::sleep;
+
+use super::Eraser;
+use crate::raft::compaction::take_snapshot;
+
+/// How often a step checks a condition that it waits for.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// The bounds of the pause before a failed step is repeated. It doubles each time.
+const BACKOFF_MIN: Duration = Duration::from_secs(2);
+const BACKOFF_MAX: Duration = Duration::from_mins(10);
+
+impl Eraser {
+    pub(super) async fn run_steps(&self) -> io::Result<()> {
+        self.step("rewriting the state", || self.erase_state()).await?;
+        let copies = "waiting for earlier backups and snapshot transfers";
+        self.step(copies, || self.erase_checkpoints()).await?;
+        if let Some(files) = self.core.file_storage() {
+            self.step("removing files", || files.erase_unreferenced()).await?;
+        }
+        self.step("rewriting the search index", || self.erase_search()).await?;
+        // The log comes last, because one in the old format blocks its step until the node is restarted.
+        self.step("purging the log", || self.erase_log()).await
+    }
+
+    /// Repeats `work` until it succeeds or fails with `Interrupted`.
+    pub(super) async fn step<F: Future<Output = io::Result<()>>>(
+        &self,
+        name: &str,
+        work: impl Fn() -> F,
+    ) -> io::Result<()> {
+        let mut pause = BACKOFF_MIN;
+        loop {
+            self.core.erasure.set_step(Some(name.to_owned()), false);
+            match work().await {
+                Err(error) if error.kind() != ErrorKind::Interrupted => {
+                    tracing::warn!(%error, step = name, "failed to erase deleted data; will retry");
+                    self.core.erasure.set_step(Some(format!("{name}: {error}")), true);
+                }
+                ended => return ended,
+            }
+            sleep(pause).await;
+            pause = BACKOFF_MAX.min(pause * 2);
+        }
+    }
+
+    async fn erase_state(&self) -> io::Result<()> {
+        // The old tables may stay until the end, because a snapshot has links to them. A full disk would stop the node.
+        let bytes = block_in_place(|| self.core.state.stats().disk_bytes);
+        if !self.core.disk.has_room_for(bytes) {
+            return Err(io::Error::other(format!(
+                "this needs {bytes} bytes of free disk space in addition to --disk-free-min"
+            )));
+        }
+        let (state, exiting) = (self.core.state.clone(), self.exiting.clone());
+        tokio::task::spawn_blocking(move || state.erase_deleted(&|| exiting.is_cancelled())).await?
+    }
+
+    /// Waits until all present copies of the state are gone: snapshots, incoming snapshots, and checkpoints for backups.
+    async fn erase_checkpoints(&self) -> io::Result<()> {
+        let list = || block_in_place(|| copies_in(&self.core.incoming_dir));
+        let old = list()?;
+        while !list()?.is_disjoint(&old) {
+            self.core.snapshots.discard_files(|path| old.contains(path));
+            self.core.backups.release_finished();
+            sleep(CHECK_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    async fn erase_search(&self) -> io::Result<()> {
+        let revision = self.core.applied.borrow().revision;
+        if let Some(search) = self.core.search.get() {
+            search.erase_deleted(revision).await;
+        }
+        Ok(())
+    }
+
+    async fn erase_log(&self) -> io::Result<()> {
+        let log = self.log.clone();
+        let erasure = tokio::task::spawn_blocking(move || log.start_erasure()).await??;
+        let last_index = || self.log.state().last.map_or(0, |id| id.index);
+        let mut last = last_index();
+        // Only applied entries may be purged. The others are either applied or truncated soon.
+        while self.core.applied.borrow().index() < last {
+            sleep(CHECK_INTERVAL).await;
+            last = last.min(last_index());
+        }
+        while take_snapshot(&self.core, &self.core.snapshots).await? < last {}
+        self.core
+            .raft
+            .trigger()
+            .purge_log(last)
+            .await
+            .map_err(io::Error::other)?;
+        // A leader postpones the purge while it sends these entries to a follower.
+        while self.log.state().purged.is_none_or(|id| id.index < last) {
+            sleep(CHECK_INTERVAL).await;
+        }
+        tokio::task::spawn_blocking(move || erasure.finish()).await?
+    }
+}
+
+/// Returns the paths in `dir`, without the extensions that a checkpoint has while it is being written.
+fn copies_in(dir: &Path) -> io::Result<BTreeSet<PathBuf>> {
+    let entries = match std::fs::read_dir(dir) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(BTreeSet::new()),
+        entries => entries?,
+    };
+    let final_path = |path: PathBuf| dir.join(path.file_prefix().unwrap_or_default());
+    entries.map(|entry| Ok(final_path(entry?.path()))).collect()
+}

@@ -1,0 +1,154 @@
+//! Removes unreferenced file contents within seconds, without losing an upload that is about to be recorded.
+//!
+//! A node cannot tell the copy of such an upload from a deleted file. So it keeps each copy for [`HOLD_MIN`] after it
+//! was asked to store it. If recording takes longer, the uploading node has the content copied again before it answers.
+//! It keeps its own copy until then.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::{Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use quorate_state_machine::SpaceId;
+use quorate_state_machine::chat::contents::{self, Digest};
+use quorate_storage::files::FileDir;
+use quorate_storage::state::StateStore;
+use tokio::time::sleep;
+
+use super::Files;
+
+const HOLD_MIN: Duration = Duration::from_secs(3);
+/// An upload that is recorded within this time relies on [`HOLD_MIN`]. The difference allows for clocks that drift.
+const RECORDED_IN_TIME: Duration = Duration::from_secs(2);
+
+/// The uploads that this node has stored and that are not recorded yet. The lock is held only for a look-up.
+#[derive(Default)]
+pub(super) struct PendingUploads(Mutex<BTreeMap<Digest, Pending>>);
+
+/// The uploads of one content.
+struct Pending {
+    count: usize,
+    first_began: Instant,
+    /// The time at which all of them have failed, unless they were recorded.
+    until: Instant,
+}
+
+impl PendingUploads {
+    /// Protects this node's copy for at most `time`. Call it before the copy gets its name.
+    pub(super) fn begin(&self, digest: Digest, time: Duration) {
+        let (now, mut all) = (Instant::now(), self.unexpired());
+        let pending = all.entry(digest).or_insert(Pending {
+            count: 0,
+            first_began: now,
+            until: now,
+        });
+        (pending.count, pending.until) = (pending.count + 1, now + time);
+    }
+
+    /// Ends a recorded upload. Returns whether it was so fast that no node can have removed its copy.
+    pub(super) fn end(&self, digest: Digest) -> bool {
+        let mut all = self.unexpired();
+        let Some(pending) = all.get_mut(&digest) else {
+            return false;
+        };
+        pending.count -= 1;
+        pending.first_began.elapsed() < RECORDED_IN_TIME
+    }
+
+    fn unexpired(&self) -> MutexGuard<'_, BTreeMap<Digest, Pending>> {
+        let (now, mut all) = (Instant::now(), self.0.lock().expect("no panic while the lock is held"));
+        all.retain(|_, pending| pending.count > 0 && pending.until > now);
+        all
+    }
+}
+
+impl<S: StateStore> Files<S> {
+    /// Waits until each content that is unreferenced now has been removed or has become referenced.
+    pub(crate) async fn erase_unreferenced(&self) -> io::Result<()> {
+        let (state, copying) = (self.core.state.clone(), self.copies.digests());
+        let list = move |dir: &FileDir| {
+            let mut left = sweep(dir, &state, copying.clone(), &copying, |_| false)?;
+            for first_byte in 0..=u8::MAX {
+                left.extend(sweep(dir, &state, dir.list(first_byte)?.0, &copying, |_| false)?);
+            }
+            Ok(left)
+        };
+        let mut left = self.on_disk(list).await?;
+        while !left.is_empty() {
+            sleep(HOLD_MIN).await;
+            let now = Instant::now();
+            // Collect these first. An upload that ends later is then in the state that is read below.
+            let mut in_use = self.copies.digests();
+            in_use.extend(self.pending.unexpired().keys());
+            if self.core.catch_up().await.is_err() {
+                continue;
+            }
+            self.core.backups.release_finished();
+            let (state, backup) = (self.core.state.clone(), self.core.backups.oldest_began());
+            let is_due = move |since| since + HOLD_MIN <= now && backup.is_none_or(|began| since < began);
+            left = self
+                .on_disk(move |dir| sweep(dir, &state, left, &in_use, is_due))
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+/// Marks the unreferenced ones among `digests`, and removes those whose mark `is_due`. Returns the others.
+fn sweep(
+    dir: &FileDir,
+    state: &impl StateStore,
+    digests: BTreeSet<Digest>,
+    in_use: &BTreeSet<Digest>,
+    is_due: impl Fn(Instant) -> bool,
+) -> io::Result<BTreeSet<Digest>> {
+    let mut left = BTreeSet::new();
+    for digest in digests {
+        let is_referenced = state.read_once(|view| contents::is_referenced(view, SpaceId::MAIN, digest));
+        if is_referenced.map_err(io::Error::other)? {
+            dir.spare(digest);
+        } else if in_use.contains(&digest) {
+            left.insert(digest);
+        } else {
+            dir.sweep(digest, Instant::now(), &is_due)?;
+            left.extend((!dir.is_gone(digest)?).then_some(digest));
+        }
+    }
+    Ok(left)
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_storage::state::MemoryState;
+
+    use super::*;
+
+    #[test]
+    fn a_content_stays_while_it_is_being_uploaded_or_was_just_stored_again() {
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = FileDir::open(temporary.path()).unwrap();
+        let contents = ["deleted", "pending", "stored again"].map(|text| {
+            let mut writer = dir.begin().unwrap();
+            writer.write(text.as_bytes()).unwrap();
+            writer.finish().unwrap()
+        });
+        let (state, all) = (MemoryState::new(), contents.map(|content| content.digest));
+        let left = sweep(&dir, &state, all.into(), &BTreeSet::new(), |_| true).unwrap();
+        assert!(dir.hold(contents[2]).unwrap());
+        let left = sweep(&dir, &state, left, &[all[1]].into(), |_| true).unwrap();
+        assert_eq!(contents.map(|content| dir.has(content)), [false, true, true]);
+        assert_eq!(left, [all[1], all[2]].into());
+    }
+
+    #[test]
+    fn only_a_fast_upload_relies_on_the_copies() {
+        let (pending, digest) = (PendingUploads::default(), Digest([1; 32]));
+        let begin = || pending.begin(digest, Duration::from_hours(1));
+        begin();
+        begin();
+        assert!(pending.end(digest));
+        pending.unexpired().get_mut(&digest).unwrap().first_began -= RECORDED_IN_TIME;
+        assert!(!pending.end(digest));
+        assert!(pending.unexpired().is_empty());
+    }
+}

@@ -1,0 +1,224 @@
+//! Removes deleted and overwritten rows from the state's files, by rewriting all tables and the MANIFEST.
+//!
+//! The other files have no keys or values: the write-ahead log is off, and RocksDB's text log has only warnings.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::PoisonError;
+use std::sync::atomic::Ordering;
+use std::thread;
+use std::time::Duration;
+
+use rocksdb::{BottommostLevelCompaction, CompactOptions, WriteBatch};
+
+use super::{Generation, RocksState};
+use crate::small_file;
+use crate::state::pointer::is_generation;
+use crate::state::rocks_options::MANIFEST_BYTES;
+use crate::state::{StateStore, stall};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The longest pause between two flushes that make RocksDB delete its obsolete files.
+const FLUSH_PAUSE_MAX: Duration = Duration::from_secs(5);
+
+impl RocksState {
+    /// Removes from the state's files all rows that were deleted or overwritten before the call. Checkpoints keep their
+    /// links to the old files. Reads and writes continue meanwhile. Blocks for as long as it takes to rewrite the state.
+    ///
+    /// Fails with `Interrupted` if a snapshot is installed meanwhile, or if `is_exiting` returns true. In the latter
+    /// case the state can no longer be synced.
+    pub fn erase_deleted(&self, is_exiting: &dyn Fn() -> bool) -> io::Result<()> {
+        let current = self.current();
+        let erasure = Erasure {
+            state: self,
+            current: &current,
+            is_exiting,
+        };
+        erasure.wait_for_readers()?;
+        erasure.rewrite_tables()?;
+        erasure.wait_for_readers()?;
+        erasure.remove_old_files()
+    }
+}
+
+struct Erasure<'a> {
+    state: &'a RocksState,
+    current: &'a Generation,
+    is_exiting: &'a dyn Fn() -> bool,
+}
+
+impl Erasure<'_> {
+    /// Waits until the reads in progress have ended. A compaction keeps the rows that they see, and their files stay.
+    fn wait_for_readers(&self) -> io::Result<()> {
+        let db = &self.current.db;
+        let now = db.latest_sequence_number();
+        loop {
+            // The value is 0 if there is no snapshot.
+            let oldest = db.property_int_value("rocksdb.oldest-snapshot-sequence");
+            match oldest.map_err(io::Error::other)? {
+                Some(oldest) if (1..now).contains(&oldest) => self.pause(POLL_INTERVAL)?,
+                _ => return Ok(()),
+            }
+        }
+    }
+
+    fn rewrite_tables(&self) -> io::Result<()> {
+        self.state.sync().map_err(io::Error::other)?;
+        loop {
+            let (old, last_level) = self.tables()?;
+            self.compact()?;
+            let (new, last_level_now) = self.tables()?;
+            // RocksDB's binding does not return the error of a compaction.
+            if !old.is_disjoint(&new) {
+                return Err(io::Error::other("RocksDB did not rewrite all tables of the state"));
+            }
+            // If a level was added meanwhile, rows may have moved there ahead of their tombstones.
+            if last_level_now <= last_level.max(1) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Compacts all levels into the last one, and rewrites that.
+    fn compact(&self) -> io::Result<()> {
+        let db = &self.current.db;
+        thread::scope(|scope| {
+            let compaction = thread::Builder::new().name("state-erasure".to_owned());
+            let compaction = compaction.spawn_scoped(scope, || {
+                let mut options = CompactOptions::default();
+                // An exclusive compaction would block the compactions that follow flushes, which would stall writes.
+                options.set_exclusive_manual_compaction(false);
+                options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+                db.compact_range_opt(None::<&[u8]>, None::<&[u8]>, &options);
+            })?;
+            while !compaction.is_finished() {
+                self.pause(POLL_INTERVAL)
+                    .inspect_err(|_| db.cancel_all_background_work(true))?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Waits until the current MANIFEST, the obsolete tables and the states that snapshots have replaced are deleted.
+    fn remove_old_files(&self) -> io::Result<()> {
+        let (dir, state_dir) = (&self.current.removal.dir, &self.state.shared.state_dir);
+        let mut old = paths_in(dir)?;
+        old.retain(|path| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            name.starts_with("MANIFEST-") || name.ends_with(".sst")
+        });
+        old.extend(
+            paths_in(state_dir)?
+                .into_iter()
+                .filter(|path| is_generation(path) && path != dir),
+        );
+        let mut pause = POLL_INTERVAL;
+        loop {
+            let (live, _) = self.tables()?;
+            old.retain(|path| !live.contains(path) && path.exists());
+            if old.is_empty() {
+                return small_file::sync_dir(dir).and_then(|()| small_file::sync_dir(state_dir));
+            }
+            self.grow_manifest()?;
+            self.pause(pause)?;
+            pause = FLUSH_PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    /// Flushes the tombstone of a long, reserved key, which the MANIFEST records as the first key of the new table.
+    /// RocksDB's binding has no other way to start a new MANIFEST. A flush also deletes the obsolete files.
+    fn grow_manifest(&self) -> io::Result<()> {
+        let batch = || {
+            let mut batch = WriteBatch::default();
+            batch.delete(vec![0; MANIFEST_BYTES / 2]);
+            batch
+        };
+        // Other writes must be able to predict their sequence numbers.
+        let only_writer = self
+            .state
+            .shared
+            .write_lock
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        stall::write(&self.current.db, batch).map_err(io::Error::other)?;
+        drop(only_writer);
+        self.state.sync().map_err(io::Error::other)
+    }
+
+    /// Returns the paths of the tables in use, and the last level that has any.
+    fn tables(&self) -> io::Result<(BTreeSet<PathBuf>, i32)> {
+        let tables = self.current.db.live_files().map_err(io::Error::other)?;
+        let dir = &self.current.removal.dir;
+        let paths = tables.iter().map(|table| dir.join(table.name.trim_start_matches('/')));
+        Ok((
+            paths.collect(),
+            tables.iter().map(|table| table.level).max().unwrap_or(0),
+        ))
+    }
+
+    fn pause(&self, time: Duration) -> io::Result<()> {
+        for _ in 0..time.as_millis().div_ceil(POLL_INTERVAL.as_millis()) {
+            if (self.is_exiting)() || self.current.removal.replaced.load(Ordering::Acquire) {
+                return Err(io::ErrorKind::Interrupted.into());
+            }
+            thread::sleep(POLL_INTERVAL);
+        }
+        Ok(())
+    }
+}
+
+fn paths_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    std::fs::read_dir(dir)?.map(|entry| Ok(entry?.path())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use quorate_state_machine::Change;
+
+    use super::*;
+    use crate::state::StateOptions;
+    use crate::state::tests::{applied, no_failure, put};
+    use crate::tests::files_with;
+
+    /// The state is small, so its tables are not compressed.
+    #[test]
+    fn deleted_rows_leave_the_tables_and_the_manifest_although_a_reader_saw_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = || RocksState::open(dir.path(), StateOptions::default(), no_failure()).unwrap();
+        let state = open();
+        let mut rows = vec![put("kept", "SECRET value"), put("zz SECRET key", "")];
+        rows.extend((0..200).map(|number| put(&format!("range {number}"), "SECRET in a range")));
+        state.write(rows, &applied(1)).unwrap();
+        state.erase_deleted(&|| false).unwrap();
+        let reader = RefCell::new(Some(state.hash_later()));
+        let deletions = vec![
+            Change::DeleteRange {
+                from: "range".into(),
+                to: "rangf".into(),
+            },
+            Change::Delete {
+                key: "zz SECRET key".into(),
+            },
+            put("kept", "new value"),
+        ];
+        state.write(deletions, &applied(2)).unwrap();
+        let (hash, found) = (state.state_hash().unwrap(), files_with(dir.path(), "SECRET").join(" "));
+        assert!(found.contains("MANIFEST") && found.contains(".sst"), "{found}");
+
+        // The reader ends during the tenth pause of the erasure.
+        let pauses = RefCell::new(0..10);
+        let end_reader = || {
+            if pauses.borrow_mut().next().is_none() {
+                drop(reader.take());
+            }
+            false
+        };
+        state.erase_deleted(&end_reader).unwrap();
+        assert_eq!(files_with(dir.path(), "SECRET"), [""; 0]);
+        drop((reader, state));
+        assert_eq!(open().state_hash().unwrap(), hash);
+    }
+}

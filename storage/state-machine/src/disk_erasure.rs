@@ -1,0 +1,177 @@
+//! Requests to erase deleted data from the nodes' disks (docs/adr/0024-erasing-disks.md).
+//!
+//! [`EraseDisks`] stores a request, which is named by its revision. The leader then finishes the deletions that are
+//! under way, and proposes [`PrepareDiskErasure`]. Each node erases its own disk once the request is prepared.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::cleanup;
+use crate::chat::files;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, Swept};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::DISK_ERASURE;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, SpaceId};
+
+/// The latest request. All fields are zero until there is one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct DiskErasure {
+    pub requested: Revision,
+    /// The request before it.
+    pub previous: Revision,
+    /// Whether the leader made the request by itself.
+    pub is_scheduled: bool,
+    /// The latest request whose deletions are finished.
+    pub prepared: Revision,
+    /// The revision in which they were finished.
+    pub prepared_in: Revision,
+    /// The time of the request, on the replicated clock and on the wall clock.
+    elapsed_ms: u64,
+    wall_ms: u64,
+}
+
+impl DiskErasure {
+    /// Returns the time since the request, or since the cluster began if there is none. It uses the clock that has
+    /// advanced more, because the replicated clock can stand still and the wall clock can go back.
+    pub fn age_ms(&self, elapsed_ms: u64, wall_ms: u64) -> u64 {
+        match self.requested {
+            Revision(0) => elapsed_ms,
+            _ => (elapsed_ms.saturating_sub(self.elapsed_ms)).max(wall_ms.saturating_sub(self.wall_ms)),
+        }
+    }
+
+    /// Returns the request that waits for [`PrepareDiskErasure`], if there is one.
+    pub fn unprepared(&self) -> Option<Revision> {
+        (self.requested > self.prepared).then_some(self.requested)
+    }
+}
+
+/// Returns the latest request.
+pub fn current<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<DiskErasure, Fatal> {
+    Ok(Reader { view, space }.row(at::DiskErasure {})?.unwrap_or_default())
+}
+
+/// Asks all nodes to erase from their disks what has been deleted so far. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct EraseDisks {
+    /// Lets the nodes start at different times.
+    pub is_scheduled: bool,
+}
+
+impl Rules for EraseDisks {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: DISK_ERASURE,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::EraseDisks.into());
+        }
+        context.check_conditions(None)?;
+        let before = current(context.state, context.space)?;
+        let row = DiskErasure {
+            requested: context.rev,
+            previous: before.requested,
+            is_scheduled: self.is_scheduled,
+            elapsed_ms: context.now_ms(),
+            wall_ms: context.wall_ms,
+            ..before
+        };
+        context.put(at::DiskErasure {}, &row);
+        context.touch(Touched::DiskErasure);
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Removes a bounded number of the files that have lost their last reference. If none is left, it marks the request as
+/// prepared. It does nothing while other deletions are unfinished. Root only: the leader proposes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct PrepareDiskErasure {
+    pub request: Revision,
+}
+
+impl PrepareDiskErasure {
+    pub fn new(request: Revision) -> Self {
+        Self { request }
+    }
+}
+
+impl Rules for PrepareDiskErasure {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: DISK_ERASURE,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
+        }
+        context.check_conditions(None)?;
+        let mut row = current(context.state, context.space)?;
+        let is_open = row.prepared < self.request && self.request <= row.requested;
+        if !is_open || is_deleting(context.state, context.space)? {
+            return Ok(Applied::new(Swept { more: false }));
+        }
+        let more = files::remove_released(context)?;
+        if !more {
+            (row.prepared, row.prepared_in) = (self.request, context.rev);
+            context.put(at::DiskErasure {}, &row);
+            context.touch(Touched::DiskErasure);
+        }
+        Ok(Applied::new(Swept { more }))
+    }
+}
+
+/// Returns whether the leader has yet to finish deleting a user, a bulk redaction, or releasing a deleted room's files.
+fn is_deleting<V: View>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    for group in [KeyGroup::all::<at::Purging>(), KeyGroup::all::<at::DroppedRoom>()] {
+        let range = group.range(space);
+        if !view.scan(&range.start, &range.end, false, 1)?.is_empty() {
+            return Ok(true);
+        }
+    }
+    cleanup::is_due(view, space)
+}
+
+/// Reads the latest request. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct GetDiskErasure {}
+
+impl TypedQuery for GetDiskErasure {
+    type Answer = DiskErasure;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<DiskErasure, Stop> {
+        match who.is_admin() {
+            true => Ok(current(read.view, read.space)?),
+            false => Err(PrivilegedAction::EraseDisks.into()),
+        }
+    }
+}
