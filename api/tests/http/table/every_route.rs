@@ -360,6 +360,7 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/rooms",
         // These routes address no entity with a revision that a condition could check.
         "/v1/txn",
+        "/v1/cluster/erase",
         "/v1/rooms/{room}/incoming",
         "/v1/rooms/{room}/incoming/{name}",
     ]

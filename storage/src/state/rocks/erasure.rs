@@ -122,7 +122,7 @@ impl Erasure<'_> {
             }
             self.grow_manifest()?;
             self.pause(pause)?;
-            pause = FLUSH_PAUSE_MAX.min(pause * 2);
+            pause = FLUSH_PAUSE_MAX.min(pause + POLL_INTERVAL);
         }
     }
 
