@@ -78,6 +78,17 @@ async fn erase_removes_deleted_data_from_all_nodes_and_from_one_that_returns() {
         cluster.expect(node, download(&unsent), 200).await.unwrap();
         wait_until_found(&cluster, node, "kept").await;
     }
+
+    // An erasure that has no file to remove also waits for the checkpoint of a backup.
+    assert!(backup(&cluster, "last").await.contains("kept"));
+    cluster
+        .expect(1, Call::new(Method::DELETE, "/v1/rooms/short"), 204)
+        .await
+        .unwrap();
+    quorate(&cluster, &["erase"], 0).await;
+    for node in cluster.ids() {
+        assert_eq!(marks_in(cluster.node(node).data()), ["unsent file"].into());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
