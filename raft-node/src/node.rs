@@ -23,6 +23,7 @@ use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::push;
 use quorate_state_machine::engine::version;
 use quorate_state_machine::feeds::audit;
+use quorate_state_machine::moderation::checks;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{AnyQuery, Command, Envelope, Outcome, Position, RunId, SpaceId, Topic, WaiterNode};
 use quorate_storage::block_in_place_if;
@@ -506,6 +507,11 @@ impl<S: StateStore> Replica for NodeCore<S> {
     fn has_hooks(&self) -> bool {
         let any = self.state.read(|view| hooks::has_hooks(view, SpaceId::MAIN));
         any.unwrap_or_default()
+    }
+
+    fn has_checks(&self) -> bool {
+        let any = self.state.read(|view| checks::has_checks(view, SpaceId::MAIN));
+        any.unwrap_or(true)
     }
 
     fn search(&self) -> Option<Search> {

@@ -26,7 +26,7 @@ pub struct Problem {
     pub retryable: bool,
     /// Whether the request took effect: `not_applied` or `unknown`.
     pub outcome: String,
-    /// Tells apart errors with the same code. `quota` means that a quota of the policy is used up.
+    /// Tells apart errors with the same code. It is `quota`, `slow_mode`, `suspended`, `read_only` or `check`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
 }

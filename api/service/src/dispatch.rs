@@ -9,6 +9,7 @@ use quorate_state_machine::{
 
 use crate::admission::budget::Share;
 use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, query_of};
+use crate::checks;
 use crate::context::{Context, Request};
 use crate::error::Error;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
@@ -142,10 +143,13 @@ impl Service {
     /// points to `path_and_query` on the leader.
     pub async fn propose(
         &self,
-        envelope: Envelope,
+        mut envelope: Envelope,
         options: WriteOptions,
         path_and_query: &str,
     ) -> Result<Committed<Done>, Error> {
+        if self.checks.may_apply(&self.replica, &envelope) {
+            Box::pin(checks::run(self, &mut envelope, options.deadline, path_and_query)).await?;
+        }
         let proposed = self.replica.write(envelope, options);
         let written = tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed)
             .await

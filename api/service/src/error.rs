@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write};
 
+pub use quorate_state_machine::engine::rejection::Cause;
 use quorate_state_machine::{Code, Position, Rejection};
 
 use crate::replica::{AdminError, ReplicaError};
@@ -73,22 +74,6 @@ impl From<Code> for Kind {
     }
 }
 
-/// Tells apart refusals that have the same [`Kind`] and need different reactions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Cause {
-    /// A quota of the policy is used up.
-    Quota,
-}
-
-impl Cause {
-    pub fn name(self) -> &'static str {
-        match self {
-            Cause::Quota => "quota",
-        }
-    }
-}
-
 /// A refusal, a failure or a redirect. Large details are boxed, because errors are the rare case.
 #[derive(Debug, Clone)]
 pub struct Error {
@@ -148,10 +133,9 @@ impl Error {
     }
 
     pub fn refused(rejection: Rejection) -> Self {
-        let wait_s = rejection.quota_wait_s.0;
         Self {
-            retry_after_s: wait_s,
-            cause: wait_s.map(|_| Cause::Quota),
+            retry_after_s: rejection.wait_s.0,
+            cause: rejection.cause.0,
             ..Self::new(Kind::Refused(rejection.code), rejection.detail)
         }
     }

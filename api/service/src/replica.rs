@@ -55,6 +55,11 @@ pub trait Replica: Send + Sync + 'static {
         false
     }
 
+    /// Returns whether any check of messages may exist. The default is false, so no message is checked.
+    fn has_checks(&self) -> bool {
+        false
+    }
+
     /// Returns this node's search index. By default there is none.
     fn search(&self) -> Option<Search> {
         None

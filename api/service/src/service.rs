@@ -13,6 +13,7 @@ use crate::auth::accounts::Accounts;
 use crate::auth::issuers::Issuers;
 use crate::auth::password::Hasher;
 use crate::auth::throttle::SignInLimiter;
+use crate::checks::Checks;
 use crate::config::{ApiConfig, Limits};
 use crate::files::Files;
 use crate::metrics::Metrics;
@@ -44,6 +45,7 @@ pub struct Service {
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
     pub(crate) files: Files,
+    pub(crate) checks: Checks,
     /// For each client protocol, the hub that distributes events to user feeds. The lock is held only to copy or extend
     /// the list.
     hubs: Mutex<Vec<Weak<Hub>>>,
@@ -71,6 +73,7 @@ impl Service {
             closing.clone(),
             &registry,
         );
+        let checks = Checks::new(&registry);
         let metrics = Metrics::new(registry);
         let service = Arc::new(Self {
             hasher: Hasher::new(),
@@ -87,6 +90,7 @@ impl Service {
             audit: Audit::new(Arc::clone(&replica), closing.clone()),
             files: Files::new(&limits),
             hubs: Mutex::default(),
+            checks,
             replica,
             limits,
             accounts,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::StatusCode;
 use jiff::Timestamp;
+use quorate_service::outgoing::signature::Signer;
 use quorate_service::outgoing::{Reserved, SendError};
 use quorate_service::push::query_at_least;
 use quorate_service::replica::Level;
@@ -16,7 +17,6 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 use super::backoff::{self, Breaker, Pass};
 use super::encode;
-use super::signature::Signer;
 use crate::app::App;
 
 /// The maximum number of concurrent requests per hook. Further requests wait.

@@ -13,7 +13,6 @@ pub(crate) mod encode;
 mod hints;
 pub(crate) mod poll;
 mod runner;
-pub(crate) mod signature;
 pub(crate) mod slack;
 
 use std::time::Duration;

@@ -4,6 +4,8 @@
 use quorate_client::wire::NewNode;
 use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_service::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr};
+use quorate_service::outgoing::Outgoing;
+use quorate_state_machine::chat::push::URL_BYTES_MAX;
 use quorate_state_machine::limits::{BATCH_MESSAGES_MAX, NEW_ROOM_MEMBERS_MAX};
 use quorate_state_machine::{Rejection, fields, names};
 
@@ -164,4 +166,22 @@ fn check_numbers(what: &str, text: String) -> Result<String, Problem> {
         return Err(Problem::bad_request(format!("{what}: {why}")));
     }
     Ok(text)
+}
+
+/// Parses the end of a ban or a suspension.
+pub(crate) fn until(text: &str) -> Result<u64, Problem> {
+    let ms = crate::render::time::parse_ms(text).and_then(|ms| u64::try_from(ms).ok());
+    ms.ok_or_else(|| Problem::bad_request("`until` must be an RFC 3339 time, such as 2026-01-31T12:00:00Z"))
+}
+
+/// Validates the URL of a hook or a check.
+pub(crate) fn url(outgoing: &Outgoing, url: &str) -> Result<(), Problem> {
+    let bad = |why: String| Problem::bad_request(format!("url: {why}"));
+    // The URL parser would silently drop some of these characters.
+    if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {
+        return Err(bad(format!(
+            "a URL must have at most {URL_BYTES_MAX} bytes and no white space"
+        )));
+    }
+    outgoing.check(url).map(drop).map_err(bad)
 }

@@ -203,6 +203,7 @@ pub(crate) enum Content {
     Text(&'static str),
     /// Opaque bytes.
     Bytes,
+    Zip,
     /// A file, with the media type that it was uploaded with.
     File,
     /// Server-Sent Events. The schema has one field for each kind of event.
@@ -528,6 +529,10 @@ impl Operation {
     /// Adds a binary response with its SHA-256 digest in a header.
     pub(crate) fn bytes(self) -> Self {
         self.add_response(200, Content::Bytes, &[X_SHA256])
+    }
+
+    pub(crate) fn zip(self) -> Self {
+        self.add_response(200, Content::Zip, &[])
     }
 
     /// Adds the responses of a download: the whole file (200), a range (206), or not modified (304).

@@ -183,6 +183,7 @@ impl Writer {
                 written["content"] = json!({media_type: {"schema": {"type": "string"}}});
             }
             Content::File => written["content"] = json!({"*/*": {}}),
+            Content::Zip => written["content"] = json!({"application/zip": {}}),
             Content::Bytes => written["content"] = json!({"application/octet-stream": {}}),
             // OpenAPI cannot describe WebSocket frames, so use an extension.
             Content::Socket { requests, answers } => {

@@ -5,14 +5,20 @@ use quorate_state_machine::chat::files::{File, unpack};
 
 pub(crate) fn view(file: File) -> wire::File {
     let (width, height) = file.pixels.unzip();
+    let removed = file.is_removed();
     wire::File {
         id: file.id.to_string(),
         bytes: file.content.bytes,
-        type_: file.media_type,
+        type_: if removed {
+            "application/octet-stream".to_owned()
+        } else {
+            file.media_type
+        },
         digest: file.content.digest.to_string(),
         name: file.name,
         width,
         height,
+        removed,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Renders rooms, users and locks as JSON for lists, overviews and events. The JSON matches the types in `wire`.
 
 use quorate_client::wire;
+use quorate_state_machine::entity::Senders;
 use quorate_state_machine::{
     FullLock, Join, LockHolder, LockMode, LockWaiter, Retention, Room, RoomKind, Summary, User, UserRole,
 };
@@ -16,6 +17,11 @@ pub(crate) fn room(room: Room) -> Object {
         Join::Open => wire::Join::Open,
         Join::Invite => wire::Join::Invite,
     });
+    let send = match room.posting.0.send {
+        Senders::Members => Some(wire::Senders::Members),
+        Senders::Moderators => Some(wire::Senders::Moderators),
+        _ => None,
+    };
     let retention = |Retention { age_ms, messages }| wire::Retention { age_ms, messages };
     Object::default()
         .field("room", &room.room)
@@ -31,6 +37,8 @@ pub(crate) fn room(room: Room) -> Object {
         .field("rev", &room.rev.0)
         .optional("join", join)
         .optional("retention", room.retention.0.map(retention))
+        .optional("send", send)
+        .optional("slow_ms", Some(room.posting.0.slow_ms).filter(|ms| *ms > 0))
 }
 
 pub(crate) fn kind(kind: RoomKind) -> wire::RoomKind {

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use quorate_service::Service;
 use quorate_service::auth::revocation::session_ended;
+use quorate_service::error::Error;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
 use quorate_state_machine::{
     AbandonLock, Caller, Conditions, Envelope, GetWait, LockId, LockWait, Position, Revision, SpaceId, Topic, WaiterId,
@@ -177,7 +178,7 @@ pub(crate) enum WaitEnd {
     TimedOut,
     ShuttingDown,
     /// The session that made the request has ended.
-    Revoked,
+    Revoked(Box<Error>),
 }
 
 pub(crate) enum WaitOutcome {
@@ -215,7 +216,7 @@ pub(crate) async fn wait_for_outcome(
         let answered = tokio::select! {
             answered = service.replica.ask(Caller::Root, GetWait { lock, since }, options) => answered,
             () = &mut shutdown => return WaitEnd::ShuttingDown,
-            () = &mut revoked => return WaitEnd::Revoked,
+            error = &mut revoked => return WaitEnd::Revoked(Box::new(error)),
             () = tokio::time::sleep_until(deadline.into()) => return WaitEnd::TimedOut,
         };
         let again = match answered {
@@ -244,7 +245,7 @@ pub(crate) async fn wait_for_outcome(
             hint = hints.changed() => if hint.is_err() { return WaitEnd::ShuttingDown },
             () = tokio::time::sleep_until(again.into()) => if again >= deadline { return WaitEnd::TimedOut },
             () = &mut shutdown => return WaitEnd::ShuttingDown,
-            () = &mut revoked => return WaitEnd::Revoked,
+            error = &mut revoked => return WaitEnd::Revoked(Box::new(error)),
         }
     }
 }

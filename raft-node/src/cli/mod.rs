@@ -82,6 +82,9 @@ enum Command {
     /// Show and change what users and guests may do (admins only)
     #[command(subcommand)]
     Policy(policy::Policy),
+    /// Have a service check messages before they are stored (admins only)
+    #[command(subcommand)]
+    Check(quorate_cli::chat::check::Check),
     /// Sign in with a password, and print a session token for use with --token
     Login(login::Login),
     /// Sign out by ending the session of the current token
@@ -245,6 +248,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
         Command::Policy(policy) => block_on(policy.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Check(check) => block_on(check.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Login(login) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(

@@ -1,17 +1,18 @@
 //! The leader's background deletion. It removes messages that exceed a room's retention, redacts a user's messages
-//! after a bulk request, finishes the deletion of users, and removes unreferenced files. Every step is a command, so all nodes do the same and a new
-//! leader can continue the work.
+//! after a bulk request, finishes the deletion and erasure of users, ends suspensions, and removes unreferenced files.
+//! Every step is a command, so all nodes do the same and a new leader can continue the work.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
+use quorate_state_machine::accounts::erasure;
 use quorate_state_machine::chat::files;
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::moderation::bulk_redactions::{RedactionStep, next_task};
-use quorate_state_machine::moderation::retention;
-use quorate_state_machine::{AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom};
+use quorate_state_machine::moderation::{retention, suspensions};
+use quorate_state_machine::{AdvanceRedactions, Command, Fatal, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom};
 use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
@@ -42,7 +43,11 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
             continue;
         }
         // Take one step of each kind of work in turn, so that neither waits until the other is finished.
-        while core.redact_next().await | core.clean_up_next().await {}
+        while core.redact_next().await | core.clean_up_next().await | core.erase_next().await {
+            if trimmed.elapsed() >= TRIM_EVERY {
+                break;
+            }
+        }
         if trimmed.elapsed() >= TRIM_EVERY {
             core.trim_rooms().await;
             core.sweep_files().await;
@@ -95,9 +100,33 @@ impl<S: StateStore> NodeCore<S> {
         self.propose_own(Command::AdvanceRedactions(advance)).await.is_some()
     }
 
-    /// Does the next step for a user who is being deleted or is no longer an admin. Returns whether more work is ready.
+    /// Does the next step of the scan for erased users. Returns whether more work is ready.
+    async fn erase_next(&self) -> bool {
+        let (began, now_ms) = (Instant::now(), self.applied.borrow().estimated_ms());
+        let look = || self.state.read(|view| erasure::next_step(view, SpaceId::MAIN, now_ms));
+        let step = match block_in_place_if(true, look) {
+            Ok(Some(step)) => step,
+            Ok(None) => return false,
+            Err(error) => {
+                (self.on_fatal)(error.to_string());
+                return false;
+            }
+        };
+        let answer = self.propose_own(step.into()).await;
+        // Pause for as long as the step took, so that other writes have the log to themselves half of the time.
+        tokio::time::sleep(began.elapsed().min(POLL_INTERVAL)).await;
+        matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))))
+    }
+
+    /// Does the next step of the work that earlier commands have left. Returns whether more work is ready.
     async fn clean_up_next(&self) -> bool {
-        match self.state.read(|view| cleanup::is_due(view, SpaceId::MAIN)) {
+        let now_ms = self.applied.borrow().estimated_ms();
+        let is_due = self.state.read(|view| {
+            Ok::<_, Fatal>(
+                cleanup::is_due(view, SpaceId::MAIN)? || suspensions::is_expiry_due(view, SpaceId::MAIN, now_ms)?,
+            )
+        });
+        match is_due {
             Ok(true) => {}
             Ok(false) => return false,
             Err(error) => {

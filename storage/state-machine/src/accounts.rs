@@ -4,6 +4,8 @@
 pub mod blocks;
 pub mod cleanup;
 pub(crate) mod deletion;
+pub mod erasure;
+pub mod export;
 pub mod grants;
 pub mod identities;
 pub mod password_reset;

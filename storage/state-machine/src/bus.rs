@@ -3,6 +3,7 @@
 
 pub mod consumers;
 pub mod elections;
+pub mod eviction;
 pub mod hooks;
 pub mod incoming;
 pub mod locks;

@@ -15,6 +15,7 @@ pub mod members;
 pub mod mentions;
 pub mod messages;
 pub mod pins;
+pub mod posting;
 pub mod push;
 pub mod reactions;
 pub mod receipts;

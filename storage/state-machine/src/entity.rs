@@ -73,6 +73,28 @@ pub struct Room {
     /// Who may join. `None` means the default for the room's kind.
     pub join: Since<4, Option<Join>>,
     pub retention: Since<4, Option<Retention>>,
+    pub posting: Since<5, Posting>,
+}
+
+/// Who may write in a room, and how often.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct Posting {
+    pub send: Senders,
+    /// The time that a user must wait between two messages. 0 turns slow mode off.
+    pub slow_ms: u64,
+}
+
+/// Who may send and edit messages in a room. Tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub enum Senders {
+    /// Everybody who may read the room.
+    #[default]
+    All,
+    Members,
+    /// Owners and moderators.
+    Moderators,
 }
 
 /// Who may become a member of a room.

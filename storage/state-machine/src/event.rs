@@ -196,6 +196,11 @@ impl Topic {
         Self::named("service", name)
     }
 
+    /// Returns the topic for any change of the checks.
+    pub fn checks() -> Self {
+        Self::named("checks", "")
+    }
+
     /// Returns the topic for the settings and deliveries of a group or a hook.
     pub(crate) fn queue(queue: &Queue) -> Self {
         Self::named(queue.kind.as_str(), &queue.name)

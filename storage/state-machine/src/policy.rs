@@ -4,6 +4,7 @@
 //! every command and query sees it. `enforce` decides what the rights allow, and `quota` counts what they limit.
 
 pub(crate) mod enforce;
+pub mod look_alikes;
 pub mod quota;
 mod rights;
 

@@ -7,7 +7,7 @@ use quorate_client::wire::{self, NewPassword, NewUser, UserList};
 use quorate_client::{Client, wire::Attributes};
 use serde_json::Value;
 
-use super::user_export;
+use super::{erasures, suspensions, user_export};
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
@@ -19,14 +19,28 @@ const EXAMPLES: &str = "Examples:
   quorate user update alice --attributes '{\"team\": \"blue\", \"old\": null}'
   quorate user list --output json";
 
+const ERASE: &str = "\
+It redacts the user's messages, and removes their reactions, files, invitations, reports, hooks and name
+everywhere. Rooms that they created go too, if nobody else is left in them or has written in them. It
+cannot be undone. The command waits until the cluster has finished; the work goes on if you interrupt it.
+Afterwards, `quorate erase` removes the old data from the disks.
+
+Examples:
+  quorate user erase mallory
+  quorate user erase alice --id 42      alice has already deleted the account";
+
 const EXPORT: &str = "\
+--zip writes the complete export: the account, all messages with their earlier texts, reactions, reports
+and uploaded files. Give this one to a person who asks for their data.
+
+--dir writes the account and the messages in a form that `quorate import` reads.
 user.json contains the user's profile, rooms, settings, and the data that their apps have stored.
 messages/ROOM.jsonl contains their messages in each room, in the format of `quorate export`. If an
 admin runs the export, it also covers rooms that the user has left. The command reads all messages
 of these rooms, which may take a long time.
 
 Example:
-  quorate user export alice --dir alice";
+  quorate user export alice --zip alice.zip";
 
 const IDENTITIES: &str = "\
 Example:
@@ -108,13 +122,16 @@ pub enum User {
         #[arg(long, env = "QUORATE_RESET_TOKEN", hide_env_values = true, value_name = "TOKEN")]
         reset_token: String,
     },
-    /// Export everything that is stored about a user to a directory (that user and admins only)
+    /// Export everything that is stored about a user (that user and admins only)
     #[command(after_help = EXPORT)]
     Export {
         user: String,
         /// Directory to write to; created if it does not exist
-        #[arg(long, value_name = "FOLDER")]
-        dir: PathBuf,
+        #[arg(long, value_name = "FOLDER", required_unless_present = "zip")]
+        dir: Option<PathBuf>,
+        /// Zip file to write
+        #[arg(long, value_name = "FILE", conflicts_with = "dir")]
+        zip: Option<PathBuf>,
     },
     /// List, add or remove the external identities (JWT issuer and subject) with which a user can sign in
     #[command(after_help = IDENTITIES)]
@@ -127,8 +144,32 @@ pub enum User {
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"])]
         remove: Vec<String>,
     },
-    /// Delete a user
+    /// Delete a user; their messages stay
     Delete { user: String },
+    /// Delete a user and all that they made, and remove their name everywhere (admins only)
+    #[command(after_help = ERASE)]
+    Erase {
+        user: String,
+        /// The user's id (the `sender_id` of their messages), if the account is already deleted
+        #[arg(long, value_name = "NUMBER")]
+        id: Option<u64>,
+    },
+    /// List the running and the finished erasures (admins only)
+    Erasures,
+    /// Stop all that acts in a user's name, until the suspension ends (admins only)
+    Suspend {
+        user: String,
+        /// Reason for the suspension; the user can see it
+        #[arg(long)]
+        reason: String,
+        /// When the suspension ends, as an RFC 3339 time such as 2027-01-31T12:00:00Z [default: never]
+        #[arg(long, value_name = "TIME")]
+        until: Option<String>,
+    },
+    /// Lift a suspension (admins only)
+    Unsuspend { user: String },
+    /// List the suspended users (admins only)
+    Suspensions,
     /// Stop receiving direct messages, invitations and mentions from a user; needs --as or a user's token
     Block {
         user: String,
@@ -248,7 +289,15 @@ impl User {
                     format!("the password of {user} is set")
                 })
             }
-            User::Export { user, dir } => user_export::run(client, &user, &dir, output).await,
+            User::Export {
+                user, zip: Some(zip), ..
+            } => user_export::write_zip(&client, &user, &zip, output).await,
+            User::Export { user, dir, .. } => user_export::run(client, &user, &dir.unwrap_or_default(), output).await,
+            User::Erase { user, id } => erasures::erase(&client, &user, id, output).await,
+            User::Erasures => erasures::list(&client, output).await,
+            User::Suspend { user, reason, until } => suspensions::suspend(&client, &user, reason, until, output).await,
+            User::Unsuspend { user } => suspensions::lift(&client, &user, output).await,
+            User::Suspensions => suspensions::list(&client, output).await,
             User::Identities { user, add, remove } => {
                 if let Some(identity) = identity(add) {
                     client.add_identity(&user, &wire::NewIdentity::Said(identity)).await?;

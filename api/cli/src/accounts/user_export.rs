@@ -45,6 +45,19 @@ struct ExportSummary {
     messages: u64,
 }
 
+/// Downloads the export that a node makes. The file gets its name only when it is complete.
+pub(super) async fn write_zip(client: &Client, user: &str, path: &Path, output: &Output) -> Result<(), Failure> {
+    let mut target = AtomicFile::create(path)?;
+    output.note("the node reads all messages of the store, which may take some minutes");
+    let bytes = client.export_user(user, target.writer()).await?;
+    target.finish()?;
+    let path = path.display().to_string();
+    output.value(
+        &serde_json::json!({ "user": user, "zip": path, "bytes": bytes }),
+        || format!("the export of {user} is in {path} ({bytes} bytes)"),
+    )
+}
+
 pub(crate) async fn run(client: Client, name: &str, dir: &Path, output: &Output) -> Result<(), Failure> {
     let (me, user) = (client.me().await?, client.user(name).await?);
     let messages_dir = dir.join("messages");
@@ -102,7 +115,9 @@ async fn fetch_user_data(user_client: &Client, user: User) -> Result<UserData, F
         let page = user_client.overview(limit, cursor.as_deref()).await?;
         Ok((page.rooms, page.next_cursor))
     };
-    let rooms = pagination::all(None, page).await?;
+    let mut rooms = pagination::all(None, page).await?;
+    // The last message of a room may be somebody else's.
+    rooms.iter_mut().for_each(|room| room.last_message = None);
     let mut data = BTreeMap::new();
     for key in user_client.data_keys().await?.keys {
         let value = user_client.data(&key.key).await?.value;

@@ -156,6 +156,10 @@ impl<'a> AtomicFile<'a> {
         })
     }
 
+    pub(crate) fn writer(&mut self) -> &mut (impl Write + Send) {
+        &mut self.file
+    }
+
     pub(crate) fn write(&mut self, lines: &[u8]) -> Result<(), Failure> {
         let written = self.file.write_all(lines);
         written

@@ -49,6 +49,11 @@ pub enum File {
         #[arg(long, value_name = "PIXELS")]
         height: Option<u32>,
     },
+    /// Delete a file; messages that name it show it as removed (its uploader and admins only)
+    Delete {
+        /// The file's id, as printed by `file put` and `history`
+        id: String,
+    },
     /// Print a URL from which anyone can download the file for 15 minutes
     #[command(after_help = EXAMPLES)]
     Link {
@@ -92,6 +97,12 @@ impl File {
                 let (path, bytes) = (path.to_string_lossy(), download.bytes());
                 output.value(&json!({"id": id, "path": path, "bytes": bytes}), || {
                     format!("{}: {}", escape_text(&path), format_size(bytes))
+                })
+            }
+            File::Delete { id } => {
+                client.delete_file(&id).await?;
+                output.value(&json!({ "deleted": id }), || {
+                    format!("file {} deleted", escape_text(&id))
                 })
             }
             File::Link { id } => {
@@ -142,6 +153,9 @@ async fn save(download: &mut Download, path: &Path) -> Result<(), Failure> {
 
 /// Formats an attachment for display after the text of its message.
 pub(crate) fn label(file: &wire::File) -> String {
+    if file.removed {
+        return " [removed file]".to_owned();
+    }
     let name = file.name.as_ref().unwrap_or(&file.type_);
     escape_text(&format!(" [{name}, {}, file {}]", format_size(file.bytes), file.id))
 }

@@ -1,5 +1,6 @@
 //! The commands for rooms and their messages, including files, search and moderation.
 
+pub mod check;
 pub mod edit;
 pub mod export;
 pub mod file;

@@ -16,6 +16,7 @@ const EXAMPLES: &str = "Examples:
   quorate moderate redact-all lobby mallory           redact all of mallory's messages in lobby
   quorate moderate report lobby 17 'this is spam' --as bob
   quorate moderate reports                            list open reports (admins only)
+  quorate moderate reports --room lobby --as alice    list the reports of a room
 
 Inviting, banning and redacting are allowed for the room's owners and moderators, and for admins.";
 
@@ -50,12 +51,18 @@ pub enum Moderate {
         #[arg(long, conflicts_with = "user", value_name = "NUMBER")]
         id: Option<u64>,
     },
-    /// Report a message to the admins
+    /// Report a message to the admins and the room's moderators
     Report { room: String, seq: u64, reason: String },
-    /// List open reports, oldest first (admins only)
-    Reports,
-    /// Close a report, using its number from `moderate reports`
+    /// List open reports, oldest first: all of them (admins only), or those of one room
+    Reports {
+        /// List this room's reports, as its owners and moderators see them
+        #[arg(long)]
+        room: Option<String>,
+    },
+    /// Close a report, using its number from `moderate reports` (admins only)
     Close { report: u64 },
+    /// Take a report off a room's list; it stays open for the admins
+    Dismiss { room: String, report: u64 },
 }
 
 impl Moderate {
@@ -106,7 +113,15 @@ impl Moderate {
                 let text = format!("message {seq} of {room} is reported");
                 done(json!({ "room": room, "reported": seq }), text)
             }
-            Moderate::Reports => reports(&client, output).await,
+            Moderate::Reports { room: None } => reports(&client, output).await,
+            Moderate::Reports { room: Some(room) } => room_reports(&client, &room, output).await,
+            Moderate::Dismiss { room, report } => {
+                client.dismiss_report(&room, report).await?;
+                done(
+                    json!({ "room": room, "dismissed": report }),
+                    format!("report {report} is dismissed"),
+                )
+            }
             Moderate::Close { report } => {
                 client.close_report(report).await?;
                 done(json!({ "closed": report }), format!("report {report} is closed"))
@@ -182,4 +197,32 @@ async fn reports(client: &Client, output: &Output) -> Result<(), Failure> {
         });
         rows.collect()
     })
+}
+
+async fn room_reports(client: &Client, room: &str, output: &Output) -> Result<(), Failure> {
+    let page = async |limit, cursor: Option<String>| {
+        let page = client.room_reports(room, limit, cursor.as_deref()).await?;
+        Ok((page.reports, page.next_cursor))
+    };
+    let reports = pagination::all(None, page).await?;
+    output.table(
+        &json!({ "reports": reports }),
+        &["report", "seq", "sender", "reason", "text"],
+        || {
+            let rows = reports.iter().map(|report| {
+                vec![
+                    report.report.to_string(),
+                    report.seq.to_string(),
+                    report.copy.sender.clone(),
+                    escape_text(&report.reason),
+                    report
+                        .copy
+                        .text
+                        .as_deref()
+                        .map_or_else(|| "(gone)".to_owned(), escape_text),
+                ]
+            });
+            rows.collect()
+        },
+    )
 }

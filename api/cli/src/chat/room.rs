@@ -1,8 +1,11 @@
 //! `quorate room …`: manages rooms and their members.
 
+use std::time::Duration;
+
 use clap::{Subcommand, ValueEnum};
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, MemberList, NewRoom, RoomList};
+use quorate_names::duration;
 use quorate_state_machine::names;
 use serde_json::Value;
 
@@ -85,6 +88,12 @@ pub enum Room {
         /// Remove both retention limits, and keep all messages from now on
         #[arg(long, conflicts_with_all = ["keep_messages", "keep_days"])]
         keep_all: bool,
+        /// Who may send and edit messages: all who may read the room, its members, or only its owners and moderators
+        #[arg(long, value_parser = ["all", "members", "moderators"])]
+        send: Option<String>,
+        /// Slow mode: the time that a user must wait between two messages, such as 30s; 0s turns it off
+        #[arg(long, value_name = "TIME", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=Duration::from_secs(86_400)))]
+        slow: Option<Duration>,
     },
     /// Delete a room and its messages
     Delete { room: String },
@@ -196,6 +205,8 @@ impl Room {
                 keep_messages,
                 keep_days,
                 keep_all,
+                send,
+                slow,
             } => {
                 const DAY_MS: u64 = 86_400_000;
                 let mut retention = serde_json::Map::new();
@@ -218,6 +229,8 @@ impl Room {
                     ("attributes", attributes.map(Value::from)),
                     ("join", join.map(|join| format!("{join:?}").to_lowercase().into())),
                     ("retention", retention),
+                    ("send", send.map(Value::from)),
+                    ("slow_ms", slow.map(|slow| (slow.as_millis() as u64).into())),
                 ])?;
                 show(&client.update_room(&room, &patch).await?, output)
             }
@@ -326,6 +339,14 @@ fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
         rows.extend(
             room.retention
                 .map(|kept| vec!["keeps".into(), describe_retention(kept)]),
+        );
+        rows.extend(
+            room.send
+                .map(|send| vec!["send".into(), format!("{send:?}").to_lowercase()]),
+        );
+        rows.extend(
+            room.slow_ms
+                .map(|ms| vec!["slow mode".into(), format!("{:?}", Duration::from_millis(ms))]),
         );
         rows.extend([
             vec!["created".into(), format!("{} by {}", room.created_at, room.created_by)],

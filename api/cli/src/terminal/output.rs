@@ -60,6 +60,13 @@ impl Output {
         let _ = writeln!(std::io::stderr(), "{line}");
     }
 
+    /// Tells a person how long work is going. Programs that read JSON get nothing.
+    pub(crate) fn note(&self, text: &str) {
+        if self.format() != Format::Json {
+            let _ = writeln!(std::io::stderr(), "{}", escape_text(text));
+        }
+    }
+
     /// Writes bytes unchanged to standard output, and flushes them, because a reader of the pipe may be waiting.
     pub fn raw(&self, bytes: &[u8]) -> Result<(), Failure> {
         let mut stdout = std::io::stdout().lock();

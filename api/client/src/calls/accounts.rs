@@ -1,20 +1,24 @@
 //! Calls about users: accounts, sessions, passwords, external identities, private data, settings, notifications and
 //! the policy.
 
+mod erasures;
 mod identities;
 mod notifications;
 mod passwords;
 mod policy;
 mod sessions;
+mod suspensions;
 mod user_data;
 mod user_settings;
 mod users;
 
+pub use self::erasures::*;
 pub use self::identities::*;
 pub use self::notifications::*;
 pub use self::passwords::*;
 pub use self::policy::*;
 pub use self::sessions::*;
+pub use self::suspensions::*;
 pub use self::user_data::*;
 pub use self::user_settings::*;
 pub use self::users::*;

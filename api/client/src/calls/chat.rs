@@ -1,5 +1,6 @@
 //! Calls about rooms, their members and their messages.
 
+mod checks;
 mod edits;
 mod files;
 mod members;
@@ -15,6 +16,7 @@ mod rooms;
 mod search;
 mod threads;
 
+pub use self::checks::*;
 pub use self::edits::*;
 pub use self::files::*;
 pub use self::members::*;

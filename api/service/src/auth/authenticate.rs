@@ -6,6 +6,7 @@
 use std::time::Instant;
 
 use quorate_state_machine::policy::GetPolicy;
+use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{Caller, Code, Me, Rejection, TypedQuery, UserRole, WhoAmI};
 use unicode_normalization::UnicodeNormalization;
 
@@ -59,10 +60,23 @@ impl Service {
         Ok(())
     }
 
+    /// Refuses the names of a sign-up if the policy forbids them.
+    pub async fn check_sign_up_names(
+        &self,
+        request: &dyn Request,
+        names: CheckSignUpNames,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let checked = self.query(request, &Caller::Root, names, Level::Linearizable, deadline);
+        checked.await?.map_err(Error::refused)
+    }
+
     async fn identify(&self, request: &dyn Request, caller: &Caller, deadline: Instant) -> Result<Me, Error> {
         for level in [Level::Present, Level::Linearizable] {
             match self.query(request, caller, WhoAmI, level, deadline).await? {
                 Err(rejection) if rejection.code == Code::Unauthenticated => {}
+                // The suspension may have been lifted.
+                Err(_) if level == Level::Present => {}
                 answer => return answer.map_err(Error::refused),
             }
         }

@@ -1,17 +1,18 @@
-//! Tells open streams when their session ends.
+//! Tells open streams when their session ends or their user is suspended.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use quorate_state_machine::{Caller, Code, GetPosition, Topic};
+use quorate_state_machine::{Caller, GetPosition, Rejection, Topic};
 
-use crate::replica::{Level, ReadOptions, SharedReplica};
+use crate::error::Error;
+use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica};
 use crate::service::Service;
 
-/// Returns a future that completes as soon as this node applies the end of the caller's session. It never completes for
-/// a caller without a session.
-pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, ()> {
+/// Returns a future that completes as soon as this node applies the end of the caller's session, or a suspension.
+/// Its value is the refusal that the caller now gets. It never completes for a caller without a session.
+pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, Error> {
     let Caller::Session(token) = *caller else {
         return Box::pin(std::future::pending());
     };
@@ -22,25 +23,23 @@ pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, (
             // Clear the change notification before the query. The query sees earlier changes, and later changes wake
             // this loop, so none is missed.
             hints.mark_unchanged();
-            if has_session_ended(&replica, timeout, Caller::Session(token)).await || hints.changed().await.is_err() {
-                return;
+            if let Some(rejection) = refusal_of(&replica, timeout, Caller::Session(token)).await {
+                return Error::refused(rejection);
+            }
+            if hints.changed().await.is_err() {
+                return Error::from_replica(ReplicaError::ShuttingDown, true, "");
             }
         }
     })
 }
 
-/// Returns whether the session has ended. Returns false if the node cannot read its own state, because streams detect
+/// Returns why the caller is refused. Returns `None` also if the node cannot read its own state, because streams detect
 /// that failure themselves.
-async fn has_session_ended(replica: &SharedReplica, timeout: Duration, caller: Caller) -> bool {
+async fn refusal_of(replica: &SharedReplica, timeout: Duration, caller: Caller) -> Option<Rejection> {
     let options = ReadOptions {
         deadline: std::time::Instant::now() + timeout,
         level: Level::Local,
         min_position: None,
     };
-    let answered = replica.ask(caller, GetPosition, options).await;
-    answered.is_ok_and(|answered| {
-        answered
-            .answer
-            .is_err_and(|rejection| rejection.code == Code::Unauthenticated)
-    })
+    replica.ask(caller, GetPosition, options).await.ok()?.answer.err()
 }

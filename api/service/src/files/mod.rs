@@ -1,6 +1,7 @@
 //! Uploads and downloads, between a protocol and the file store. Start at `upload` and `download`.
 
 pub mod download;
+pub mod exports;
 mod incoming;
 pub mod link;
 mod location;
@@ -11,6 +12,7 @@ pub(crate) mod transfer_slots;
 mod unrecorded;
 pub mod upload;
 
+use self::exports::Exports;
 use self::thumbnails::Thumbnails;
 use self::transfer_slots::TransferSlots;
 use self::unrecorded::Unrecorded;
@@ -20,6 +22,7 @@ use crate::config::Limits;
 pub(crate) struct Files {
     pub(crate) uploads: TransferSlots,
     pub(crate) downloads: TransferSlots,
+    pub(crate) exports: Exports,
     pub(crate) pictures: Thumbnails,
     pub(crate) unrecorded: Unrecorded,
 }
@@ -29,6 +32,7 @@ impl Files {
         Self {
             uploads: TransferSlots::of(limits.uploads_max, "uploads"),
             downloads: TransferSlots::of(limits.downloads_max, "downloads"),
+            exports: Exports::new(),
             pictures: Thumbnails::new(),
             unrecorded: Unrecorded::new(),
         }

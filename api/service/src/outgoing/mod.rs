@@ -5,6 +5,7 @@
 
 mod address;
 mod pool;
+pub mod signature;
 
 use std::error::Error;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
@@ -29,7 +30,7 @@ use crate::config::Limits;
 /// The time limit for the DNS lookup, connecting and the TLS handshake. It is shorter than `TIMEOUT`, so that a failure
 /// in this phase is known to have sent nothing.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The time limit for receiving the response headers. The response body is never read.
+/// The time limit for receiving the response.
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// How long an idle connection is kept. This is shorter than the usual time-out of servers, because a request that
 /// races with the server's close has an unknown outcome.
@@ -119,23 +120,57 @@ impl Outgoing {
     /// Sends a `POST` request once with a reserved permit, without retries.
     pub async fn post_to(
         &self,
-        Reserved { url, permit }: Reserved<'_>,
+        reserved: Reserved<'_>,
         headers: HeaderMap,
         body: Vec<u8>,
     ) -> Result<ResponseHead, SendError> {
+        Ok(self.exchange(reserved, headers, body, None).await?.0)
+    }
+
+    /// Sends a `POST` request once, and also returns the response's body, which may have `bytes_max` bytes.
+    pub(crate) async fn ask(
+        &self,
+        url: &str,
+        headers: HeaderMap,
+        body: Vec<u8>,
+        bytes_max: usize,
+    ) -> Result<(ResponseHead, Vec<u8>), SendError> {
+        self.exchange(self.reserve(url).await?, headers, body, Some(bytes_max))
+            .await
+    }
+
+    async fn exchange(
+        &self,
+        Reserved { url, permit }: Reserved<'_>,
+        headers: HeaderMap,
+        body: Vec<u8>,
+        bytes_max: Option<usize>,
+    ) -> Result<(ResponseHead, Vec<u8>), SendError> {
         let trust = self.trust().await;
         let client = permit
             .idle_client()
             .map_or_else(|| new_client(&self.resolver, trust), Ok);
         let client = client.map_err(|error| SendError::NotSent(error.to_string()))?;
         let request = client.post(url).headers(headers).body(body);
-        let answer = request.send().await.map_err(send_error)?;
+        let mut answer = request.send().await.map_err(send_error)?;
+        let mut body = Vec::new();
+        while let Some(bytes_max) = bytes_max
+            && let Some(piece) = answer.chunk().await.map_err(send_error)?
+        {
+            if body.len() + piece.len() > bytes_max {
+                return Err(SendError::Unknown(format!(
+                    "the response has more than {bytes_max} bytes"
+                )));
+            }
+            body.extend_from_slice(&piece);
+        }
         permit.release_with(client);
         let retry_after = answer.headers().get(header::RETRY_AFTER);
-        Ok(ResponseHead {
+        let head = ResponseHead {
             status: answer.status(),
             retry_after: retry_after.and_then(|value| parse_retry_after(value.to_str().ok()?, Timestamp::now())),
-        })
+        };
+        Ok((head, body))
     }
 
     /// Loads the certificate authorities in advance, because that is the slow part of the first request.

@@ -1,9 +1,12 @@
 //! Routes for users, their sessions and their private data, and for the policy.
 
+mod erasures;
+mod export;
 mod identities;
 mod passwords;
 mod policy;
 mod sessions;
+mod suspensions;
 mod user_data;
 pub(super) mod users;
 
@@ -14,6 +17,9 @@ pub(super) fn routes(mut table: Table) -> Table {
     for (all, one) in [("/v1/users", "/v1/users/{user}"), ("/api/users", "/api/users/{user}")] {
         table = users::routes(table, all, one);
     }
+    table = suspensions::routes(table);
+    table = erasures::routes(table);
+    table = export::routes(table);
     table = sessions::routes(table);
     table = passwords::routes(table);
     table = identities::routes(table);

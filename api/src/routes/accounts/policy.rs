@@ -109,7 +109,7 @@ macro_rules! rights {
 }
 
 rights! {
-    flags: public_rooms delete_direct_rooms add_members photo_locations system_messages locks profile passwords;
+    flags: public_rooms delete_direct_rooms add_members photo_locations system_messages locks profile look_alike_names passwords;
     limits: rooms_per_day direct_rooms_per_day invitations_per_day messages_per_minute bytes_per_day;
 }
 

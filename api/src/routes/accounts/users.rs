@@ -8,11 +8,13 @@ use bytes::Bytes;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::context::Request;
+use quorate_state_machine::accounts::erasure::EraseUser;
 use quorate_state_machine::accounts::users::UpdateGuest;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::engine::query::TypedQuery;
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
+use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{
     Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, UserId, UserRole, fields,
 };
@@ -44,6 +46,18 @@ const ID: Parameter = Parameter::repeated(
     "id",
     || json!({"type": "array", "maxItems": USER_LOOKUP_MAX, "items": {"type": "integer", "minimum": 0}}),
     "A user id to look up. Works like `name`, and can be combined with it.",
+);
+
+const ERASE: Parameter = Parameter::optional(
+    "erase",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "If `true`, also remove all that the user made, and the name everywhere. For admins. The response is 202, and \
+     `listErasures` shows the progress.",
+);
+const ERASED_ID: Parameter = Parameter::optional(
+    "id",
+    || json!({"type": "integer", "minimum": 0}),
+    "With `erase=true`, the user's id. It allows erasing a user whose account is already deleted.",
 );
 
 pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Table {
@@ -87,7 +101,9 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
                     "The user's memberships end, but their messages stay. A room that loses its last owner passes to its \
                      longest-standing member.",
                 )
+                .query(&[ERASE, ERASED_ID])
                 .no_content()
+                .accepted()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
@@ -117,6 +133,8 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
             call.refuse_in_transaction("a sign-up")?;
             let as_root = call.admit_sign_in(call.sign_in_intent()?).await?;
             let from = call.app.sign_ins.check(call.address(), &user)?;
+            let names = CheckSignUpNames::new(user.clone(), display_name.clone());
+            call.app.check_sign_up_names(&call, names, as_root.deadline()).await?;
             (as_root.with_sign_up_key(&intent, &user), Some(from))
         }
     };
@@ -162,19 +180,20 @@ async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
         let detail = "the query parameters `limit` and `cursor` cannot be combined with `name` or `id`";
         return Err(Problem::bad_request(detail));
     }
-    let id = |text| {
-        number(text)
-            .map(UserId)
-            .ok_or_else(|| Problem::bad_request("id must be a numeric user id"))
-    };
     let wanted = FindUsers {
         names: params.all("name").map(str::to_owned).collect(),
-        ids: params.all("id").map(id).collect::<Result<_, _>>()?,
+        ids: params.all("id").map(user_id).collect::<Result<_, _>>()?,
     };
     wanted.check().map_err(Problem::refused)?;
     let read = call.read(call.read_intent(params)?, wanted).await?;
     let list = Object::default().list("users", read.answer.into_iter().map(views::user));
     Ok(reply::object(StatusCode::OK, list).with_position(read.position))
+}
+
+pub(super) fn user_id(text: &str) -> Result<UserId, Problem> {
+    number(text)
+        .map(UserId)
+        .ok_or_else(|| Problem::bad_request("id must be a numeric user id"))
 }
 
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
@@ -255,8 +274,20 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
 }
 
 pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
-    let intent = call.write_intent()?;
+    let params = call.params()?;
+    let (erase, id) = (
+        params.flag(ERASE.name)?,
+        params.get(ERASED_ID.name).map(user_id).transpose()?,
+    );
+    let intent = call.write_intent_of(&params)?;
     let user = call.name("user")?;
+    if erase {
+        let committed = call.write(intent, EraseUser::new(user, id)).await?;
+        return Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed));
+    }
+    if id.is_some() {
+        return Err(Problem::bad_request("the query parameter `id` requires `erase=true`"));
+    }
     let committed = call.write(intent, DeleteUser { user }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }

@@ -3,18 +3,18 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire::{self, HookDeliveryState};
+use quorate_service::outgoing::signature::format_secret;
 use quorate_state_machine::Code;
 use quorate_state_machine::bus::consumers::{
     DeleteQueue, DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, Queue, QueueInfo, QueueKind,
     Requeue,
 };
 use quorate_state_machine::bus::hooks::{Endpoint, Hook, PutHook};
-use quorate_state_machine::chat::push::URL_BYTES_MAX;
 use serde_json::json;
 
 use super::changes;
 use super::consumers::{position_page, progress};
-use crate::bus::signature::format_secret;
+use crate::http::checks;
 use crate::http::cursor::{self, List};
 use crate::http::json::bodies;
 use crate::http::operation::{Operation, Parameter};
@@ -109,14 +109,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
 async fn put(call: Call) -> Result<Response, Problem> {
     let bodies::PutHook { url, room, events } = call.json()?;
     let events = events.map(|events| events.0);
-    let bad = |why: String| Problem::bad_request(format!("url: {why}"));
-    // The URL parser would silently drop some of these characters.
-    if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {
-        return Err(bad(format!(
-            "a URL must have at most {URL_BYTES_MAX} bytes and no white space"
-        )));
-    }
-    call.app.outgoing.check(&url).map_err(bad)?;
+    checks::url(&call.app.outgoing, &url)?;
     let (intent, secret) = (call.write_intent()?, rand::random());
     let command = PutHook {
         hook: call.name("hook")?,

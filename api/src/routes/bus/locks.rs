@@ -202,7 +202,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
             ))
         }
         // Returning drops `waiter`, which removes this request from the lock's queue.
-        WaitEnd::Revoked => Err(Problem::unauthenticated("the session ended while waiting for the lock")),
+        WaitEnd::Revoked(error) => Err((*error).into()),
         WaitEnd::ShuttingDown => {
             waiter.node_shutting_down();
             // The request was already proposed, so a retry with the same idempotency key may still get the lock.

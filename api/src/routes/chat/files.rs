@@ -13,6 +13,7 @@ use quorate_service::files::link::Link;
 use quorate_service::files::thumbnails::{SIDE_MAX, Size};
 use quorate_service::files::{download, upload};
 use quorate_service::replica::Level;
+use quorate_state_machine::chat::files::DeleteFile;
 use quorate_state_machine::{Code, FileId, GetFile, fields};
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
@@ -86,6 +87,14 @@ pub(super) fn routes(table: Table) -> Table {
             .errors(&[Code::Forbidden, Code::Invalid])
             .file(),
             download,
+        )
+        .add(
+            Operation::delete("/v1/files/{file}", "deleteFile", "Delete a file")
+                .description("For its uploader and for admins. The messages that name the file show it as `removed`.")
+                .segment::<wire::schema::FileId>("file", ID)
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content(),
+            delete,
         )
         .add(
             link.description(
@@ -171,6 +180,12 @@ async fn download(call: Call) -> Result<Response, Problem> {
         None => *response.body_mut() = Body::from_stream(opened.read(range).await?),
     }
     Ok(response.with_position(position))
+}
+
+async fn delete(call: Call) -> Result<Response, Problem> {
+    let (intent, file) = (call.write_intent()?, file_in_path(&call)?);
+    let committed = call.write(intent, DeleteFile::new(file)).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
 async fn create_link(call: Call) -> Result<Response, Problem> {

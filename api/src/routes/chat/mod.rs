@@ -1,16 +1,18 @@
 //! Routes for rooms, messages and everything that belongs to them.
 
+mod checks;
 mod edits;
 mod files;
 mod members;
 mod messages;
 mod moderation;
-mod notifications;
+pub(super) mod notifications;
 mod people;
 mod pins;
 mod presence;
 mod reactions;
 mod receipts;
+pub(super) mod reports;
 mod rooms;
 mod search;
 mod socket;
@@ -30,6 +32,8 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = pins::routes(table);
     table = threads::routes(table);
     table = moderation::routes(table);
+    table = reports::routes(table);
+    table = checks::routes(table);
     table = people::routes(table);
     table = presence::routes(table);
     table = receipts::routes(table);

@@ -1,4 +1,4 @@
-//! Routes for moderation: invitations, bans, bulk redactions and reports.
+//! Routes for moderation: invitations, bans and bulk redactions.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -6,25 +6,22 @@ use quorate_client::wire;
 use quorate_state_machine::chat::invitations::Invited;
 use quorate_state_machine::moderation::bans::Ban;
 use quorate_state_machine::moderation::bulk_redactions::{Redactions, Sender};
-use quorate_state_machine::moderation::reports::Report;
 use quorate_state_machine::{
-    BanUser, CloseReport, Code, Invitation, Invite, ListBans, ListInvitations, ListInvited, ListPage, ListRedactions,
-    ListReports, NewBan, RedactAllOf, ReportMessage, Revision, Seq, UserId, fields,
+    BanUser, Code, Invitation, Invite, ListBans, ListInvitations, ListInvited, ListPage, ListRedactions, NewBan,
+    RedactAllOf, Seq, UserId, fields,
 };
 
 use crate::http::checks;
 use crate::http::cursor::{self, List};
-use crate::http::json::Object;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::render::time::{format_ms, parse_ms};
-use crate::render::{message, views};
+use crate::render::time::format_ms;
+use crate::render::views;
 use crate::routes::{Table, page_params, with_next_link};
 
 const BANS: List = List('b');
-const REPORTS: List = List('p');
 
 pub(super) fn routes(table: Table) -> Table {
     const INVITATION: &str = "/v1/rooms/{room}/invitations/{user}";
@@ -102,33 +99,6 @@ pub(super) fn routes(table: Table) -> Table {
                 .responds::<wire::RedactionsList>(200),
             redactions,
         )
-        .add(
-            Operation::post(
-                "/v1/rooms/{room}/messages/{seq}/reports",
-                "reportMessage",
-                "Report a message to the admins",
-            )
-            .json::<wire::NewReport>()
-            .accepted()
-            .errors(&[Code::Conflict])
-            .also_in_transactions(),
-            report,
-        )
-        .add(
-            Operation::read("/v1/reports", "listReports", "List the open reports")
-                .description("Oldest first. For admins.")
-                .list::<wire::ReportList>()
-                .errors(&[Code::Forbidden]),
-            reports,
-        )
-        .add(
-            Operation::delete("/v1/reports/{report}", "closeReport", "Close a report")
-                .segment::<wire::schema::Rev>("report", "The number of the report.")
-                .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content()
-                .also_in_transactions(),
-            close_report,
-        )
 }
 
 pub(super) async fn invite(call: Call) -> Result<Response, Problem> {
@@ -183,15 +153,7 @@ pub(super) fn render_invitation(invitation: Invitation) -> wire::Invitation {
 pub(super) async fn ban(call: Call) -> Result<Response, Problem> {
     let body: wire::NewBan = call.json_or_default()?;
     checks::optional(body.reason.as_deref(), fields::reason)?;
-    let until_ms = match body.until.as_deref() {
-        None => None,
-        Some(text) => {
-            let ms = parse_ms(text).and_then(|ms| u64::try_from(ms).ok());
-            Some(ms.ok_or_else(|| {
-                Problem::bad_request("`until` must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
-            })?)
-        }
-    };
+    let until_ms = body.until.as_deref().map(checks::until).transpose()?;
     let reason = body.reason;
     set_ban(call, Some(NewBan { until_ms, reason })).await
 }
@@ -271,46 +233,4 @@ pub(super) async fn redactions(call: Call) -> Result<Response, Problem> {
         redactions: read.answer.into_iter().map(shown).collect(),
     };
     Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
-}
-
-pub(super) async fn report(call: Call) -> Result<Response, Problem> {
-    let wire::NewReport { reason } = call.json()?;
-    fields::reason(&reason).map_err(Problem::refused)?;
-    let intent = call.write_intent()?;
-    let (room, seq) = (call.name("room")?, call.seq("seq")?);
-    let committed = call.write(intent, ReportMessage { room, seq, reason }).await?;
-    Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
-}
-
-pub(super) async fn reports(call: Call) -> Result<Response, Problem> {
-    let params = call.params()?;
-    let (after, limit) = page_params(&params, REPORTS)?;
-    let after = after.map(|rev| cursor::number(&rev).map(Revision)).transpose()?;
-    let intent = call.read_intent(&params)?;
-    let read = call.read(intent, ListReports { after, limit }).await?;
-    let ListPage { items, next } = read.answer;
-    let shown = |report: Report| {
-        Object::default()
-            .field("report", &report.report.0)
-            .field("room", &report.room)
-            .field("seq", &report.seq.0)
-            .field("by", &report.by)
-            .field("reason", &report.reason)
-            .field("at", &format_ms(report.at_ms))
-            .object("message", report.message.map(message::message))
-            .object("copy", report.copy.map(message::message))
-    };
-    let next_cursor = next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string()));
-    let list = Object::default()
-        .list("reports", items.into_iter().map(shown))
-        .optional("next_cursor", next_cursor.as_ref());
-    let response = reply::object(StatusCode::OK, list).with_position(read.position);
-    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
-}
-
-pub(super) async fn close_report(call: Call) -> Result<Response, Problem> {
-    let intent = call.write_intent()?;
-    let report = Revision(call.seq("report")?.0);
-    let committed = call.write(intent, CloseReport { report }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }

@@ -100,15 +100,7 @@ async fn key(call: Call) -> Result<Response, Problem> {
 async fn list(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, ListDevices).await?;
-    let shown = |device: Device| wire::PushDevice {
-        device: device.device,
-        kind: device.target.keys.map_or(DeviceKind::WebHook, |_| DeviceKind::WebPush),
-        url: device.target.url,
-        session: device.session.map(|session| session.0),
-        created_at: time::format_ms(device.created_at_ms),
-        rev: device.rev.0,
-    };
-    let devices = read.answer.into_iter().map(shown).collect();
+    let devices = read.answer.into_iter().map(render_device).collect();
     Ok(reply::json(StatusCode::OK, &wire::DeviceList { devices })?.with_position(read.position))
 }
 
@@ -149,13 +141,7 @@ async fn settings(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, GetNotifications).await?;
     let (push_settings, rev) = read.answer;
-    let mut settings = wire::NotificationSettings::default();
-    settings.quiet_hours = push_settings.quiet_hours.map(render_quiet_hours);
-    settings.level = match push_settings.level {
-        NotifyLevel::All => NotificationLevel::All,
-        NotifyLevel::Mentions => NotificationLevel::Mentions,
-        NotifyLevel::Nothing => NotificationLevel::Nothing,
-    };
+    let settings = render_settings(push_settings);
     let response = match headers::has_revision(&call.parts.headers, rev.0) {
         true => reply::not_modified(),
         false => reply::json(StatusCode::OK, &settings)?,
@@ -180,6 +166,28 @@ async fn put_settings(call: Call) -> Result<Response, Problem> {
         .write(call.write_intent()?, PutNotifications { wishes: push_settings })
         .await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+pub(crate) fn render_device(device: Device) -> wire::PushDevice {
+    wire::PushDevice {
+        device: device.device,
+        kind: device.target.keys.map_or(DeviceKind::WebHook, |_| DeviceKind::WebPush),
+        url: device.target.url,
+        session: device.session.map(|session| session.0),
+        created_at: time::format_ms(device.created_at_ms),
+        rev: device.rev.0,
+    }
+}
+
+pub(crate) fn render_settings(push_settings: PushSettings) -> wire::NotificationSettings {
+    let mut settings = wire::NotificationSettings::default();
+    settings.quiet_hours = push_settings.quiet_hours.map(render_quiet_hours);
+    settings.level = match push_settings.level {
+        NotifyLevel::All => NotificationLevel::All,
+        NotifyLevel::Mentions => NotificationLevel::Mentions,
+        NotifyLevel::Nothing => NotificationLevel::Nothing,
+    };
+    settings
 }
 
 fn render_quiet_hours(hours: QuietHours) -> wire::QuietHours {

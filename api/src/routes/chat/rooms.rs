@@ -3,8 +3,10 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_state_machine::chat::posting::UpdatePosting;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::entity::Senders;
 use quorate_state_machine::moderation::retention;
 use quorate_state_machine::{
     Code, CreateRoom, DeleteRoom, FindRooms, GetRoom, Join, ListPage, ListRooms, RoomKind, UpdateRoom, fields,
@@ -157,6 +159,8 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         attributes,
         join,
         retention,
+        send,
+        slow_ms,
     } = call.json()?;
     let retention = field(retention.map(|retention| retention.map(retention_patch)));
     if let Patch::Set(retention) = &retention {
@@ -171,18 +175,20 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
     let room = call.name("room")?;
     checks::optional(title.as_ref().and_then(|title| title.as_deref()), fields::title)?;
 
-    let committed = call
-        .write(
-            intent,
-            UpdateRoom {
-                room,
-                title: field(title),
-                attributes,
-                join: Since(field(join.map(|join| join.map(join_policy)))),
-                retention: Since(retention),
-            },
-        )
-        .await?;
+    let update = UpdateRoom {
+        room,
+        title: field(title),
+        attributes,
+        join: Since(field(join.map(|join| join.map(join_policy)))),
+        retention: Since(retention),
+    };
+    let committed = match (send.map(senders), slow_ms.map(Option::unwrap_or_default)) {
+        (None, None) => call.write(intent, update).await?,
+        (send, slow_ms) => {
+            call.write_checked(intent, UpdatePosting::new(update, send, slow_ms))
+                .await?
+        }
+    };
     Ok(reply::object(StatusCode::OK, views::room(committed.result.clone()))
         .with_etag(committed.result.rev.0)
         .with_commit(&committed))
@@ -193,6 +199,14 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
     let room = call.name("room")?;
     let committed = call.write(intent, DeleteRoom { room }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn senders(senders: Option<wire::Senders>) -> Senders {
+    match senders {
+        Some(wire::Senders::Members) => Senders::Members,
+        Some(wire::Senders::Moderators) => Senders::Moderators,
+        _ => Senders::All,
+    }
 }
 
 fn join_policy(join: wire::Join) -> Join {

@@ -152,7 +152,7 @@ pub(crate) fn shutdown_or_revoked(service: &Arc<Service>, caller: &Caller) -> Bo
     Box::pin(async move {
         tokio::select! {
             () = shutdown => {}
-            () = revoked => {}
+            _ = revoked => {}
         }
     })
 }

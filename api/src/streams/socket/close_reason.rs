@@ -1,5 +1,6 @@
 //! The reasons for closing a WebSocket.
 
+use quorate_service::error::{Cause, Kind};
 use tokio_tungstenite::tungstenite::Error;
 use tokio_tungstenite::tungstenite::error::ProtocolError;
 
@@ -11,6 +12,7 @@ pub(super) enum CloseReason {
     ShuttingDown,
     /// The session that opened the socket has ended.
     Revoked,
+    Suspended,
     /// The client does not read its responses.
     SlowConsumer,
     /// The client does not answer pings.
@@ -37,6 +39,15 @@ impl CloseReason {
         }
     }
 
+    /// Returns the reason for a socket whose caller is now refused.
+    pub(super) fn of_refusal(error: quorate_service::error::Error) -> Self {
+        match (error.cause, error.kind) {
+            (Some(Cause::Suspended), _) => Self::Suspended,
+            (_, Kind::ShuttingDown) => Self::ShuttingDown,
+            _ => Self::Revoked,
+        }
+    }
+
     /// Returns the close code and reason, or `None` if the client is gone. Codes from 4000 up are specific to this API,
     /// and their last three digits are the matching HTTP status.
     pub(super) fn close_frame(self) -> Option<(u16, &'static str)> {
@@ -48,6 +59,7 @@ impl CloseReason {
             Self::TooLarge => (1009, "too_large"),
             Self::Overloaded => (1013, "overloaded"),
             Self::Revoked => (4401, "unauthenticated"),
+            Self::Suspended => (4403, "suspended"),
             Self::FrameTimeout | Self::PingTimeout => (4408, "timeout"),
             Self::SlowConsumer => (4429, "slow_consumer"),
         })
@@ -61,7 +73,7 @@ impl CloseReason {
     /// Returns the metric label for this reason, or `None` if the socket closed normally.
     pub(super) fn label(self) -> Option<&'static str> {
         match self {
-            Self::Disconnected | Self::ShuttingDown | Self::Revoked => None,
+            Self::Disconnected | Self::ShuttingDown | Self::Revoked | Self::Suspended => None,
             Self::SlowConsumer => Some("slow_socket"),
             Self::PingTimeout => Some("silent_socket"),
             Self::FrameTimeout => Some("frame_read_timeout"),

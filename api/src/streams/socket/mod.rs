@@ -24,6 +24,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::StreamExt;
 use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
@@ -83,7 +84,12 @@ impl SocketSession {
         let mut next_step: OptionFuture<NextStep> = None.into();
         let mut untold: VecDeque<PendingFrame> = VecDeque::new();
         let mut shutdown = shutdown(&self.app);
-        let mut revoked = withdrawn.unwrap_or_else(|| session_ended(&self.app, &self.caller));
+        let mut revoked = match withdrawn {
+            Some(withdrawn) => withdrawn.map(|()| CloseReason::Revoked).boxed(),
+            None => session_ended(&self.app, &self.caller)
+                .map(CloseReason::of_refusal)
+                .boxed(),
+        };
         transport.send_response(&self.hello());
         let end = loop {
             while transport.has_capacity()
@@ -95,7 +101,7 @@ impl SocketSession {
             tokio::select! {
                 biased;
                 () = &mut shutdown => break CloseReason::ShuttingDown,
-                () = &mut revoked => break CloseReason::Revoked,
+                reason = &mut revoked => break reason,
                 // Queue finished responses first, then read available frames. When there are neither, `line.event`
                 // flushes the queued responses together.
                 Some(answered) = at_work.next(), if transport.has_capacity() => {

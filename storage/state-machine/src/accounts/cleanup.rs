@@ -1,24 +1,29 @@
-//! The work that follows when a user is deleted or stops being an admin, if it is too much for one command.
+//! The work that follows a command if it is too much for that command, as when a user is deleted, is suspended or
+//! stops being an admin, or a file is deleted.
 //!
 //! The command that causes the work does the first step, which is usually the only one. Otherwise it stores a task, and
 //! the leader proposes [`ContinueCleanup`] until no task is left. A new leader continues where the previous one stopped.
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::{deletion, grants};
+use crate::accounts::{deletion, erasure, grants};
+use crate::bus::eviction;
+use crate::chat::files;
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
 use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::STEPWISE_DELETION;
 use crate::engine::view::View;
 use crate::ids::{Revision, SpaceId, UserId};
-use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::moderation::suspensions;
+use crate::policy::look_alikes;
 
 /// The maximum number of memberships that one of the leader's steps ends. It is small, so that other writes do not wait
 /// long behind a step.
-const ROOMS_PER_STEP_MAX: usize = 500;
+pub(super) const ROOMS_PER_STEP_MAX: usize = 500;
 
 /// An unfinished cleanup. It ends the sessions that the user opened for others in the revisions `from..until`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -49,24 +54,45 @@ impl Rules for ContinueCleanup {
             return Err(PrivilegedAction::Sweep.into());
         }
         context.check_conditions(None)?;
+        suspensions::lift_expired(context)?;
+        eviction::continue_next(context)?;
+        files::continue_removal(context)?;
+        look_alikes::continue_backfill(context)?;
+        context.next_revision();
         if let Some((user, task)) = next_task(context.state, context.space)? {
             let is_deleting = context.read().user(user)?.is_deleting.0;
             step(context, user, task, is_deleting.then_some(ROOMS_PER_STEP_MAX))?;
         }
-        let more = is_due(context.state, context.space)?;
+        let more = is_due(context.state, context.space)?
+            || suspensions::is_expiry_due(context.state, context.space, context.now_ms())?;
         Ok(Applied::new(Swept { more }))
     }
 }
 
 /// Returns whether any cleanup is unfinished.
 pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
-    Ok(next_task(view, space)?.is_some())
+    let tasks = [
+        KeyGroup::all::<at::Cleanup>(),
+        KeyGroup::all::<at::Eviction>(),
+        KeyGroup::all::<at::RemovedFile>(),
+        KeyGroup::all::<at::LookAlikeBackfill>(),
+    ];
+    for group in tasks {
+        if (Reader { view, space }).first(&group)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Does the first step of a user's deletion, and returns whether the user is gone.
-pub(super) fn after_deletion<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<bool, Stop> {
+pub(super) fn after_deletion<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    rooms_max: usize,
+) -> Result<bool, Stop> {
     let (from, until) = (Revision(0), context.rev);
-    step(context, user, CleanupRow { from, until }, Some(MEMBERSHIPS_ENDED_MAX))
+    step(context, user, CleanupRow { from, until }, Some(rooms_max))
 }
 
 /// Does the first step for a user who is no longer an admin.
@@ -76,8 +102,7 @@ pub(super) fn after_demotion<V: View>(context: &mut Context<'_, V>, user: UserId
 }
 
 fn next_task<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<(UserId, CleanupRow)>, Fatal> {
-    let range = KeyGroup::all::<at::Cleanup>().range(space);
-    let Some((key, value)) = view.scan(&range.start, &range.end, false, 1)?.pop() else {
+    let Some((key, value)) = (Reader { view, space }).first(&KeyGroup::all::<at::Cleanup>())? else {
         return Ok(None);
     };
     Ok(Some((at::Cleanup::decode(&key)?.user, CleanupRow::from_bytes(&value)?)))
@@ -95,7 +120,7 @@ fn step<V: View>(
     if is_done && let Some(rooms_max) = rooms_max {
         let row = context.read().user(user)?;
         is_done = deletion::leave_rooms(context, user, &row.name, rooms_max)?;
-        if is_done {
+        if is_done && !erasure::enqueue_if_requested(context, user)? {
             deletion::remove_account(context, user, &row)?;
         }
     }

@@ -7,8 +7,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::sessions::{self, KeepSession};
-use crate::accounts::users::{self, FORMER_NAMES_MAX};
-use crate::accounts::{cleanup, identities};
+use crate::accounts::{cleanup, identities, users};
 use crate::chat::{files, invitations, members, push};
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
 use crate::engine::codec::Since;
@@ -23,8 +22,9 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::moderation::former_accounts;
+use crate::moderation::{former_accounts, suspensions};
 use crate::names;
+use crate::policy::look_alikes;
 
 /// The maximum number of rooms that a refusal names. It is bounded because an idempotency record stores the refusal for
 /// a day.
@@ -54,7 +54,7 @@ impl Rules for DeleteUser {
         if context.version < STEPWISE_DELETION {
             leave_rooms_at_once(context, user, &row.name)?;
             remove_account(context, user, &row)?;
-        } else if !cleanup::after_deletion(context, user)? {
+        } else if !cleanup::after_deletion(context, user, MEMBERSHIPS_ENDED_MAX)? {
             lock_out(context, user, row)?;
         }
         Ok(Applied::new(Deleted))
@@ -62,7 +62,7 @@ impl Rules for DeleteUser {
 }
 
 /// Keeps a user from acting while the leader finishes the deletion.
-fn lock_out<V: View>(context: &mut Context<'_, V>, user: UserId, mut row: UserRow) -> Result<(), Stop> {
+pub(super) fn lock_out<V: View>(context: &mut Context<'_, V>, user: UserId, mut row: UserRow) -> Result<(), Stop> {
     (row.is_deleting, row.role, row.rev) = (Since(true), Since(UserRole::User), context.rev);
     context.delete(at::Admin { user });
     context.put(at::User { user }, &row);
@@ -143,13 +143,8 @@ fn leave_rooms_at_once<V: View>(context: &mut Context<'_, V>, user: UserId, name
 
 /// Deletes the rows of a user who is no longer in any room.
 pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Stop> {
-    let range = KeyGroup::of::<at::FormerName>(user).range(context.space);
-    let former = context.state.scan(&range.start, &range.end, false, FORMER_NAMES_MAX)?;
-    let mut names = vec![row.name.as_str()];
-    for (key, _) in &former {
-        names.push(at::FormerName::decode(key)?.name);
-    }
-    for name in names {
+    for name in &users::all_names(context, user, row)? {
+        look_alikes::remove(context, user, name);
         former_accounts::remember(context, user, name)?;
         context.delete(at::UserName { name });
     }
@@ -158,6 +153,7 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::delete_for_user(context, user)?;
     identities::delete_for_user(context, user)?;
+    suspensions::forget_reason(context, user)?;
     for group in keys::of_user(user) {
         context.delete_if_any(&group)?;
     }

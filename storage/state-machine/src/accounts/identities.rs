@@ -20,7 +20,8 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
-use crate::moderation::former_accounts;
+use crate::moderation::{former_accounts, suspensions};
+use crate::policy::look_alikes;
 use crate::{fields, names, policy};
 
 /// The user who has an identity.
@@ -97,11 +98,14 @@ impl Rules for SignInAs {
         let user = match (owner(context, &self.identity)?, self.new) {
             (Some(user), _) => user,
             (None, None) => return Err(Refusal::UnknownIdentity.into()),
-            (None, Some(new)) => {
-                let name = free_name(context, &new.user)?;
-                let is_guest = policy::current(&context.read())?
-                    .guest_issuers
-                    .contains(&self.identity.issuer);
+            (None, Some(mut new)) => {
+                let policy = policy::current(&context.read())?;
+                let is_guest = policy.guest_issuers.contains(&self.identity.issuer);
+                let any_name = if is_guest { policy.guests } else { policy.users }.look_alike_names;
+                let name = free_name(context, &new.user, any_name)?;
+                if !any_name && !look_alikes::is_allowed(&context.read(), None, new.display_name.as_deref())? {
+                    new.display_name = None;
+                }
                 let user = users::create_external(context, NewUser { user: name, ..new }, is_guest);
                 link(context, user.id, &self.identity)?;
                 former_accounts::inherit(context, user.id, &self.identity.name())?;
@@ -149,7 +153,9 @@ impl Rules for ProlongSession {
         let session = session.filter(|session| session.expires_ms > now_ms);
         let session = session.ok_or(Refusal::NoSession)?;
         let owner = owner(context, &self.identity)?.filter(|owner| owner.id == session.user);
-        let ResolvedUser { id: user, name, .. } = owner.ok_or(Refusal::OtherIdentity)?;
+        let owner = owner.ok_or(Refusal::OtherIdentity)?;
+        suspensions::check(&context.read(), &owner, now_ms)?;
+        let ResolvedUser { id: user, name, .. } = owner;
         let expires_ms = session.expires_ms.max(now_ms.saturating_add(self.ttl_ms));
         if expires_ms > session.expires_ms {
             let what = Expiring::Session(user, session.began);
@@ -307,8 +313,9 @@ fn link<V: View>(context: &mut Context<'_, V>, user: UserId, identity: &Identity
 const NAMES_TRIED_MAX: u64 = 100;
 
 /// Returns `wanted` if that name is free. Otherwise appends a number, counting up from the new user's id. The name of
-/// a deleted user who was banned or blocked is not free, because the new user may be somebody else.
-fn free_name<V: View>(context: &Context<'_, V>, wanted: &str) -> Result<String, Stop> {
+/// a deleted user who was banned or blocked is not free, because the new user may be somebody else. Nor is a
+/// reserved or look-alike name, unless `any_name`.
+fn free_name<V: View>(context: &Context<'_, V>, wanted: &str, any_name: bool) -> Result<String, Stop> {
     let next = context.system.next_user.0;
     for tried in 0..NAMES_TRIED_MAX {
         let end = match tried {
@@ -319,7 +326,10 @@ fn free_name<V: View>(context: &Context<'_, V>, wanted: &str) -> Result<String, 
         let name = format!("{}{end}", &wanted[..kept]);
         let read = context.read();
         let is_taken = name == names::ROOT || read.row(at::UserName { name: &name })?.is_some();
-        if !is_taken && former_accounts::find(&read, &name)?.is_empty() {
+        if !is_taken
+            && former_accounts::find(&read, &name)?.is_empty()
+            && (any_name || look_alikes::is_allowed(&read, Some(&name), None)?)
+        {
             return Ok(name);
         }
     }

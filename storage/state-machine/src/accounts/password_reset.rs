@@ -15,6 +15,7 @@ use crate::engine::version::PASSWORD_TOKENS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
+use crate::moderation::suspensions;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -99,6 +100,7 @@ impl Rules for SetPassword {
         let user = found.ok_or(Refusal::WrongPasswordToken)?;
         context.check_conditions(None)?;
         let mut row = context.read().user(user)?;
+        suspensions::check(&context.read(), &ResolvedUser::of(user, row.clone()), context.now_ms())?;
         enforce::check_password(&context.read(), &row)?;
         row.password_hash = Some(self.password_hash);
         row.rev = context.rev;

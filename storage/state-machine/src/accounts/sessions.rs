@@ -26,6 +26,7 @@ use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
+use crate::moderation::suspensions;
 use crate::{fields, names};
 
 /// Signs a user in. Root only: the node proposes it after verifying the password.
@@ -251,9 +252,11 @@ pub(crate) fn begin<V: View>(
     new: NewSession,
 ) -> Result<Applied<SessionCreated>, Stop> {
     let NewSession { token, device, ttl_ms } = new;
-    if context.read().user(user)?.is_deleting.0 {
+    let account = context.read().user(user)?;
+    if account.is_deleting.0 {
         return Err(Refusal::UnknownCaller { user: name }.into());
     }
+    suspensions::check(&context.read(), &ResolvedUser::of(user, account), context.now_ms())?;
     context.check_conditions(None)?;
     if context.read().row(at::Session { token })?.is_some() {
         return Err(Refusal::TokenUsed.into());
@@ -288,6 +291,14 @@ pub(crate) fn begin<V: View>(
         user: name,
         expires_at_ms: context.wall_ms.saturating_add(ttl_ms),
     }))
+}
+
+/// Wakes the watchers of all of the user's sessions, so that their streams check the caller again.
+pub(crate) fn wake_all<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    for (_, token) in sessions_of(&context.read(), user)? {
+        context.wake(Topic::Session(token));
+    }
+    Ok(())
 }
 
 /// Ends all of the user's sessions. With `KeepSession::Own`, keeps the session of the current request.

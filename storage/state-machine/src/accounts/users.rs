@@ -29,12 +29,13 @@ use crate::feeds::journal::Touched;
 use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
 use crate::moderation::former_accounts;
-use crate::policy::UserSearch;
+use crate::moderation::refusal::ModerationRefusal;
 use crate::policy::enforce::{self, Restriction};
+use crate::policy::{UserSearch, look_alikes};
 use crate::{attributes, fields, names};
 
 /// The maximum number of former names per user. It is bounded because nobody else can take them.
-pub(super) const FORMER_NAMES_MAX: usize = 20;
+const FORMER_NAMES_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateUser {
@@ -419,6 +420,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         avatar: Since(None),
         is_deleting: Since(false),
         is_guest: Since(false),
+        is_suspended: Since(false),
     };
     if row.password_hash.is_some() {
         enforce::check_password(&context.read(), &row)?;
@@ -432,6 +434,7 @@ fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> UserId {
     let id = context.system.next_user;
     context.system.next_user = UserId(id.0 + 1);
     put_name(context, id, row);
+    look_alikes::add(context, id, &row.name);
     context.put(at::User { user: id }, row);
     context.touch(Touched::User { user: id });
     id
@@ -472,6 +475,7 @@ pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUse
         avatar: Since(avatar),
         is_deleting: Since(false),
         is_guest: Since(is_guest),
+        is_suspended: Since(false),
     };
     let id = add(context, &row);
     ResolvedUser::of(id, row)
@@ -526,6 +530,9 @@ fn update<V: View>(
         row.role = Since(role);
     }
     Restriction::GuestRole.unless(!row.is_guest.0 || row.role.0 == UserRole::User)?;
+    if row.is_suspended.0 && row.role.0 == UserRole::Admin {
+        return Err(ModerationRefusal::SuspendedAdmin.into());
+    }
     if row.is_guest.0 && !before.is_guest.0 {
         check_only_member(context, id, &before.name)?;
     }
@@ -534,6 +541,11 @@ fn update<V: View>(
     }
     if row.name != before.name {
         rename(context, id, &before.name, &row.name)?;
+    }
+    if !context.caller.rights.look_alike_names {
+        let name = (row.name != before.name).then_some(row.name.as_str());
+        let display_name = (row.display_name != before.display_name).then_some(row.display_name.as_str());
+        look_alikes::check(&context.read(), Some(id), name, display_name)?;
     }
     patch_attributes(&mut row.attributes, attributes)?;
     files::change_avatar(context, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
@@ -576,7 +588,7 @@ fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, 
 }
 
 /// Writes the row that maps the user's current name to their id and role.
-pub(super) fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) {
+pub(crate) fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) {
     let UserRow { name, role, .. } = row;
     let former = Since(false);
     let named = UserNameRow {
@@ -585,6 +597,7 @@ pub(super) fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row:
         former,
         is_deleting: row.is_deleting,
         is_guest: row.is_guest,
+        is_suspended: row.is_suspended,
     };
     context.put(at::UserName { name }, &named);
 }
@@ -606,12 +619,14 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
         return Err(Refusal::TooManyNames { user, names_max }.into());
     }
     context.put(at::FormerName { user, name: from }, &FormerNameRow {});
+    look_alikes::add(context, user, to);
     let named = UserNameRow {
         user,
         role: Since(UserRole::User),
         former: Since(true),
         is_deleting: Since(false),
         is_guest: Since(false),
+        is_suspended: Since(false),
     };
     context.put(at::UserName { name: from }, &named);
     for (_, room) in memberships(context, user, from)? {
@@ -645,6 +660,16 @@ pub(super) fn memberships<V: View>(
         }
     }
     Ok(rooms)
+}
+
+/// Returns the user's current name, followed by the former ones.
+pub(super) fn all_names<V: View>(context: &Context<'_, V>, user: UserId, row: &UserRow) -> Result<Vec<String>, Fatal> {
+    let range = KeyGroup::of::<at::FormerName>(user).range(context.space);
+    let mut names = vec![row.name.clone()];
+    for (key, _) in context.state.scan(&range.start, &range.end, false, FORMER_NAMES_MAX)? {
+        names.push(at::FormerName::decode(&key)?.name.to_owned());
+    }
+    Ok(names)
 }
 
 /// Refuses to remove the last admin. Root may do so, because it can appoint another one.

@@ -281,7 +281,7 @@ impl Rules for DeleteQueue {
     }
 }
 
-fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<(), Fatal> {
+pub(crate) fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<(), Fatal> {
     context.delete(queue.key());
     context.delete(at::Window { queue: row.id });
     notify_changed(context, queue);

@@ -89,7 +89,7 @@ pub struct ElectionRow {
 pub struct CandidateRow {
     /// The election's name. It is stored here because the expiry queue holds only numbers.
     election: String,
-    caller: UserId,
+    pub(crate) caller: UserId,
     candidate: Candidate,
 }
 
@@ -241,6 +241,16 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, key: at::Candidate) 
     };
     let mut race = LoadedElection::read(&context.read(), candidate.election)?;
     race.remove_expired(context);
+    race.save(context)
+}
+
+/// Withdraws a candidate in its owner's stead.
+pub(crate) fn evict<V: View>(context: &mut Context<'_, V>, key: at::Candidate) -> Result<(), Stop> {
+    let candidate = context.read().require(key)?;
+    let mut race = LoadedElection::read(&context.read(), candidate.election)?;
+    if let Some(index) = race.candidates.iter().position(|(other, _)| *other == key) {
+        race.remove(context, index);
+    }
     race.save(context)
 }
 

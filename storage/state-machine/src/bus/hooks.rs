@@ -35,6 +35,16 @@ pub struct Endpoint {
     pub secret: [u8; 32],
 }
 
+impl Endpoint {
+    pub(crate) fn check(&self) -> Result<(), Rejection> {
+        if !(1..=URL_BYTES_MAX).contains(&self.url.len()) {
+            let detail = format!("the URL must be 1 to {URL_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        Ok(())
+    }
+}
+
 impl fmt::Debug for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Endpoint(..)")
@@ -55,6 +65,8 @@ pub enum Paused {
     Gone,
     Restored,
     NoRight,
+    /// Unlike the others, this pause also ends by itself.
+    Suspended,
 }
 
 impl Paused {
@@ -62,6 +74,7 @@ impl Paused {
         match self {
             Paused::Gone => "the receiver answered 410",
             Paused::Restored => "the store was restored from a backup",
+            Paused::Suspended => "the user who created the hook is suspended",
             Paused::NoRight => "the user who created the hook no longer has permission for it",
         }
     }
@@ -87,10 +100,7 @@ impl Rules for PutHook {
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("hook", &self.hook)?;
-        if !(1..=URL_BYTES_MAX).contains(&self.endpoint.url.len()) {
-            let detail = format!("the URL must be 1 to {URL_BYTES_MAX} bytes");
-            return Err(Rejection::new(Code::BadRequest, detail));
-        }
+        self.endpoint.check()?;
         self.wanted.check()
     }
 
@@ -188,7 +198,7 @@ pub(crate) fn may_deliver<V: View>(context: &mut Context<'_, V>, queue: &Queue, 
     }
     let has_right = has_permission(&context.read(), hook.maker, row.filter.room)?;
     if !has_right {
-        pause(context, queue, row.clone(), Paused::NoRight)?;
+        set_paused(context, queue, row.clone(), Some(Paused::NoRight))?;
     }
     Ok(has_right)
 }
@@ -209,14 +219,38 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
     })
 }
 
-fn pause<V: View>(context: &mut Context<'_, V>, queue: &Queue, mut row: QueueRow, why: Paused) -> Result<(), Fatal> {
+/// Pauses the running hooks of a user who is being suspended, or resumes them when the suspension ends.
+pub(crate) fn set_suspended<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    is_suspended: bool,
+) -> Result<(), Fatal> {
+    let (from, to) = match is_suspended {
+        true => (None, Some(Paused::Suspended)),
+        false => (Some(Paused::Suspended), None),
+    };
+    for (queue, row) in consumers::all(&context.read(), QueueKind::Hook)? {
+        if row
+            .hook
+            .as_ref()
+            .is_some_and(|hook| hook.maker == user && hook.paused == from)
+        {
+            set_paused(context, &queue, row, to)?;
+        }
+    }
+    Ok(())
+}
+
+fn set_paused<V: View>(
+    context: &mut Context<'_, V>,
+    queue: &Queue,
+    mut row: QueueRow,
+    paused: Option<Paused>,
+) -> Result<(), Fatal> {
     let mut window = context.read().require(at::Window { queue: row.id })?;
     window.change_runner(None);
     context.put(at::Window { queue: row.id }, &window);
-    row.hook = row.hook.map(|hook| Hook {
-        paused: Some(why),
-        ..hook
-    });
+    row.hook = row.hook.map(|hook| Hook { paused, ..hook });
     row.rev = context.rev;
     consumers::save(context, queue, &row);
     Ok(())
@@ -249,7 +283,7 @@ impl Rules for PauseHook {
         context.check_conditions(None)?;
         let queue = Queue::hook(self.hook);
         if let Some(row) = context.read().row(queue.key())?.filter(|row| row.rev == self.rev) {
-            pause(context, &queue, row, Paused::Gone)?;
+            set_paused(context, &queue, row, Some(Paused::Gone))?;
         }
         Ok(Applied::new(Changed))
     }

@@ -26,7 +26,7 @@ pub const INCOMING_MAX: usize = 100;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct IncomingRow {
     name: String,
-    sender: UserId,
+    pub(crate) sender: UserId,
     grantor: Grantor,
 }
 
@@ -150,8 +150,7 @@ impl TypedQuery for ListIncoming {
         for (_, IncomingRow { name, sender, grantor }) in of_room(read, room)? {
             let sender = match sender {
                 _ if !grants::is_valid(read, grantor)? => None,
-                UserId::ROOT => Some(names::ROOT.to_owned()),
-                user => read.row(at::User { user })?.map(|row| row.name),
+                user => read.name_of(user)?,
             };
             all.push(Incoming { room, name, sender });
         }
@@ -200,7 +199,9 @@ impl TypedQuery for FindIncoming {
             _ if !grants::is_valid(read, grantor)? => return Err(QueueRefusal::NoIncoming.into()),
             UserId::ROOT => Caller::Root,
             user => {
-                let row = read.row(at::User { user })?.filter(|row| !row.is_guest.0);
+                let row = read
+                    .row(at::User { user })?
+                    .filter(|row| row.may_act() && !row.is_guest.0);
                 let row = row.ok_or(QueueRefusal::NoIncoming)?;
                 read.member(room, user, &row.name)?.ok_or(QueueRefusal::NoIncoming)?;
                 Caller::User(row.name)

@@ -19,7 +19,7 @@ mod waiting;
 
 use bincode::{Decode, Encode};
 
-pub(crate) use self::breaking::Break;
+pub(crate) use self::breaking::{Break, evict};
 pub use self::breaking::{BreakLock, LockBroken, REASON_BYTES_MAX, check_reason};
 use self::holding::{
     can_grant, create, expire_holders, find, grant, grant_to_waiters, holder_with, holders, must_lock, next_token,

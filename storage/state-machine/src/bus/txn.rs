@@ -89,6 +89,7 @@ pub fn is_allowed(command: &Command) -> bool {
         Command::ShareLock(it) => it.asked.wait_ms == 0,
         Command::CreateRoom(_)
         | Command::UpdateRoom(_)
+        | Command::UpdatePosting(_)
         | Command::OpenDirect(_)
         | Command::PutMember(_)
         | Command::RemoveMember(_)

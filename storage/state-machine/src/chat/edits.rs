@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::chat::mentions::{Mentions, MessageLocation};
-use crate::chat::{files, mentions};
+use crate::chat::{files, mentions, posting};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
 };
@@ -18,7 +18,7 @@ use crate::engine::keys::{self, KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::refusal::{EntityKind, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRevisionRow, Row, StoredResult};
+use crate::engine::rows::{MessageRevisionRow, MessageRow, Row, StoredResult};
 use crate::engine::version::{LOCKS_SESSIONS_EDITS, RECEIPTS};
 use crate::engine::view::View;
 use crate::entity::{Message, MessageRevision};
@@ -167,6 +167,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
     let own = row.sender == context.caller.id || context.caller.is_admin();
     RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
     blocks::check_direct(&read, &context.caller, &found)?;
+    posting::check_sender(&read, &context.caller, &found)?;
     mentions::check_mention_room(context, &room_name, &found, mentions.0.iter())?;
     context.check_conditions(Some(row.rev))?;
     let Some(before) = row.text.take() else {
@@ -220,7 +221,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
 fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Applied<Deleted>, Stop> {
     let read = context.read();
     let found = read.require_room(&context.caller, room_name)?;
-    let mut row = read.require_message(&context.caller, &found, room_name, seq)?;
+    let row = read.require_message(&context.caller, &found, room_name, seq)?;
     if row.redacted_at_ms.is_some() {
         let room = room_name.to_owned();
         let refusal = Refusal::RedactedAlready { room, seq };
@@ -229,8 +230,17 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
     let own = row.sender == context.caller.id;
     RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;
     context.check_conditions(Some(row.rev))?;
+    store_redacted(context, found.room, seq, row)?;
+    Ok(Applied::new(Deleted))
+}
 
-    let room = found.room;
+/// Removes all content from a message, stores it and reports the redaction.
+pub(crate) fn store_redacted<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    mut row: MessageRow,
+) -> Result<(), Fatal> {
     for group in keys::of_message(room, seq) {
         context.delete_if_any(&group)?;
     }
@@ -244,10 +254,22 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
     row.rev = context.rev;
     row.text = None;
     row.attributes = None;
-    row.redacted_at_ms = Some(context.wall_ms);
+    row.redacted_at_ms.get_or_insert(context.wall_ms);
     context.put(at::Message { room, seq }, &row);
-    context.emit_and_record(room, EventBody::Redacted { seq })?;
-    Ok(Applied::new(Deleted))
+    context.emit_and_record(room, EventBody::Redacted { seq })
+}
+
+/// Stores a message from which the store itself has removed a name or a file, and reports it as edited. The message
+/// keeps its revision, under which its next edit stores the current text.
+pub(crate) fn store_amended<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    row: &MessageRow,
+) -> Result<(), Fatal> {
+    context.next_revision();
+    context.put(at::Message { room, seq }, row);
+    context.emit_and_record(room, EventBody::Edited { seq })
 }
 
 /// Returns the number of earlier texts of an edited message. The newest one stores that number, so they need not be

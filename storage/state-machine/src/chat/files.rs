@@ -5,6 +5,7 @@
 
 mod access;
 mod references;
+mod removal;
 mod sweep;
 
 use std::fmt;
@@ -17,6 +18,8 @@ pub(crate) use self::references::{
     DroppedRoomRow, FileRoomRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
     remove_references,
 };
+pub use self::removal::{DeleteFile, RemovedFileRow};
+pub(crate) use self::removal::{continue_removal, remove_now};
 pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
@@ -45,7 +48,7 @@ const PACKED_BYTES_MAX: usize = 64 << 10;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct FileId(pub [u8; 16]);
 
-/// A file's metadata. It never changes, so messages store a copy, and reading a page needs no other rows.
+/// A file's metadata. It changes only if the file is deleted, so messages store a copy, and reading a page needs no other rows.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct File {
     pub id: FileId,
@@ -62,8 +65,8 @@ pub struct LinkKey(pub [u8; 32]);
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FileRow {
-    file: File,
-    sender: UserId,
+    pub(crate) file: File,
+    pub(crate) sender: UserId,
     link_key: LinkKey,
     /// The number of rooms whose messages refer to the file.
     rooms: u64,
@@ -238,9 +241,10 @@ fn usage_with<V: View + ?Sized>(
 pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[FileId]) -> Result<bool, Fatal> {
     let first = unpack(packed)?;
     for (first, &file) in first.iter().zip(again) {
-        if read
-            .row(at::File { file })?
-            .is_none_or(|row| row.file.content != first.content)
+        if !first.is_removed()
+            && read
+                .row(at::File { file })?
+                .is_none_or(|row| row.file.content != first.content)
         {
             return Ok(false);
         }

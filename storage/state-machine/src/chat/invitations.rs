@@ -25,7 +25,7 @@ pub const INVITATIONS_MAX: usize = 1000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct InvitationRow {
-    by: String,
+    pub(crate) by: String,
     at_ms: u64,
     rev: Revision,
 }

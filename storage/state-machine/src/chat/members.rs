@@ -4,6 +4,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
+use crate::chat::posting;
 use crate::chat::{hiding, invitations};
 use crate::engine::apply::{
     Applied, Changed, CommandProperties, Context, Deleted, Idempotent, Joined, ReplayContext, RoomAccess, Rules,
@@ -196,6 +197,7 @@ impl TypedQuery for CheckTyping {
         let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         blocks::check_direct(read, who, &found)?;
+        posting::check_sender(read, who, &found)?;
         let room = found.room;
         Ok(Typist {
             room,

@@ -11,18 +11,16 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::chat::files::{self, FileId};
 use crate::chat::mentions::{Mentions, MessageLocation};
-use crate::chat::{hiding, mentions, push, receipts, threads};
+use crate::chat::{hiding, mentions, posting, push, receipts, threads};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, Sent, SentBatch,
 };
 use crate::engine::codec::Since;
 use crate::engine::keys::at;
-use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{
-    ClientIdRow, MessageHead, MessageRevisionRow, MessageRow, RoomNameRow, RoomTailRow, StoredResult,
-};
+use crate::engine::rows::{ClientIdRow, MessageHead, MessageRow, RoomNameRow, RoomTailRow, StoredResult};
 use crate::engine::version::{RECEIPTS, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::event::EventBody;
@@ -32,7 +30,7 @@ use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, ME
 use crate::policy::quota;
 use crate::{fields, names};
 
-const KIND_DEFAULT: &str = "text";
+pub(crate) const KIND_DEFAULT: &str = "text";
 /// The kind of system notices, such as a join or a new title. They never count as unread.
 pub(crate) const KIND_SYSTEM: &str = "system";
 
@@ -209,6 +207,12 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     mentions::check_mention_room(context, &room_name, &found, mentions)?;
     let room = found.room;
     let mut before = read.tail(room)?;
+    // A repeated send gets its first answer, even if the room has become read-only since.
+    if let Err(refusal) = posting::check_sender(&read, &context.caller, &found)
+        && has_new_message(context, room, &before, &messages)?
+    {
+        return Err(refusal);
+    }
     context.check_conditions(Some(before.rev))?;
     let is_shown_again = found.has_hidden.0 && has_new_message(context, room, &before, &messages)?;
     if is_shown_again {
@@ -241,7 +245,9 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
 
     let replayed = tail == before;
     if !replayed {
-        quota::charge_messages(context, tail.last_seq.0 - before.last_seq.0, sent_bytes)?;
+        let count = tail.last_seq.0 - before.last_seq.0;
+        posting::charge_slow_mode(context, &found, count)?;
+        quota::charge_messages(context, count, sent_bytes)?;
         tail.rev = context.rev;
         context.put(at::RoomTail { room }, &tail);
         let first = Seq(before.last_seq.0 + 1);
@@ -442,7 +448,7 @@ fn find_duplicate<V: View>(
     let row: MessageRow = context
         .read_uncached(at::Message { room, seq })?
         .ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
-    if original_text(context, room, seq, &row)?.is_some_and(|first| first != text) {
+    if original_text(&context.read(), room, seq, &row)?.is_some_and(|first| first != text) {
         let client_id = client_id.to_owned();
         return Err(Refusal::ClientIdUsed { client_id, seq }.into());
     }
@@ -460,8 +466,8 @@ fn find_duplicate<V: View>(
 
 /// Returns the original text of a message. `None` after a redaction: the text is unknown, so any retry counts as a
 /// match.
-fn original_text<V: View>(
-    context: &Context<'_, V>,
+pub(crate) fn original_text<V: View + ?Sized>(
+    read: &Reader<'_, V>,
     room: RoomId,
     seq: Seq,
     row: &MessageRow,
@@ -470,10 +476,7 @@ fn original_text<V: View>(
         return Ok(row.text.clone());
     }
     let rev = row.head.created_rev;
-    let first: MessageRevisionRow = context
-        .read_uncached(at::MessageRevision { room, seq, rev })?
-        .ok_or_else(|| Fatal::Corrupt(format!("the first text of message {seq} of room {room} is missing")))?;
-    Ok(Some(first.text))
+    Ok(Some(read.require(at::MessageRevision { room, seq, rev })?.text))
 }
 
 /// Resolves the sender of an import. Returns the sender under the given name, which may be a former one, and the user's

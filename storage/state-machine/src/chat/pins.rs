@@ -20,7 +20,7 @@ pub const PINS_MAX: usize = 100;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PinRow {
-    by: String,
+    pub(crate) by: String,
     at_ms: u64,
 }
 

@@ -141,7 +141,12 @@ impl Rules for RemoveReaction {
 }
 
 /// Adds the reaction `key` to the row `own` if `there` is true, and otherwise removes it.
-fn set<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: String, there: bool) -> Result<(), Stop> {
+pub(crate) fn set<V: View>(
+    context: &mut Context<'_, V>,
+    own: at::Reacted,
+    key: String,
+    there: bool,
+) -> Result<(), Stop> {
     let at::Reacted { room, seq, user } = own;
     let all = at::Reactions { room, seq };
     let mut counts = context.read().row(all)?.unwrap_or_default();

@@ -22,13 +22,14 @@ use crate::engine::rows::{
 };
 use crate::engine::version::{FEEDS, MODERATION, OPAQUE_REFUSALS, VERSION_FIRST};
 use crate::engine::view::View;
-use crate::entity::{Join, Role, Room, RoomKind};
+use crate::entity::{Join, Role, Room, RoomKind, Senders};
 use crate::event::EventBody;
 use crate::feeds::changes;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
+use crate::moderation::refusal::ModerationRefusal;
 use crate::moderation::retention;
 use crate::moderation::retention::RetentionPatch;
 use crate::policy::enforce::{self, Restriction};
@@ -105,6 +106,7 @@ impl Idempotent for CreateRoom {
             rev,
             join: Since(None),
             retention: Since(None),
+            posting: Since::default(),
         })
     }
 }
@@ -137,7 +139,7 @@ impl Rules for UpdateRoom {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
-        update(context, self)
+        update(context, self, None, None)
     }
 }
 
@@ -366,6 +368,7 @@ pub(crate) fn insert<V: View>(
         created_by_name: context.caller.name.clone(),
         join: Since(None),
         retention: Since(None),
+        posting: Since::default(),
     };
     let tail = RoomTailRow {
         first_seq: Seq(1),
@@ -388,6 +391,7 @@ pub(crate) fn insert<V: View>(
             created_rev: context.rev,
             has_bans: Since(false),
             has_hidden: Since(false),
+            posting: Since::default(),
             join: Since(None),
         },
     );
@@ -436,7 +440,12 @@ fn first_members<V: View>(
     Ok(members)
 }
 
-fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<Applied<Room>, Stop> {
+pub(super) fn update<V: View>(
+    context: &mut Context<'_, V>,
+    command: UpdateRoom,
+    send: Option<Senders>,
+    slow_ms: Option<u64>,
+) -> Result<Applied<Room>, Stop> {
     let UpdateRoom {
         room: name,
         title,
@@ -474,9 +483,14 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
         Patch::Set(patch) => patch.apply_to(row.retention.0),
     };
     patch_attributes(&mut row.attributes, attributes)?;
-    if row.join != before.join {
-        let join = row.join;
-        context.put(at::RoomName { name: &name }, &RoomNameRow { join, ..found });
+    row.posting.0.send = send.unwrap_or(row.posting.0.send);
+    row.posting.0.slow_ms = slow_ms.unwrap_or(row.posting.0.slow_ms);
+    if found.kind == RoomKind::Direct && row.posting != before.posting {
+        return Err(ModerationRefusal::PostingInDirectRoom.into());
+    }
+    let (join, posting) = (row.join, row.posting);
+    if join != before.join || posting != before.posting {
+        context.put(at::RoomName { name: &name }, &RoomNameRow { join, posting, ..found });
     }
     if row.retention != before.retention {
         retention::update_index(context, room, row.retention.0);
@@ -490,11 +504,15 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
     Ok(Applied::new(row.entity(room, &tail)))
 }
 
-/// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
     let found = authorize(context, name, |caller| caller.check_delete())?;
     check_may_delete(context, &found)?;
-    let room = found.room;
+    remove(context, found.room, name)?;
+    Ok(Applied::new(Deleted))
+}
+
+/// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
+pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Stop> {
     // Clean up at most `MEMBERSHIPS_ENDED_MAX` members. Any further members keep this room in their index of rooms.
     // Readers skip those index rows, because the room id no longer exists.
     let members = KeyGroup::of::<at::Member>(room).range(context.space);
@@ -521,7 +539,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<D
     context.delete(at::RoomName { name });
     changes::record_deleted_room(context, name);
     context.emit(room, EventBody::RoomDeleted);
-    Ok(Applied::new(Deleted))
+    Ok(())
 }
 
 /// Refuses to delete the messages of a direct room if the policy forbids it.

@@ -5,6 +5,7 @@ use bincode::{BorrowDecode, Decode, Encode};
 
 use crate::accounts::blocks::BlockUser;
 use crate::accounts::cleanup::ContinueCleanup;
+use crate::accounts::erasure::{ContinueErasure, EraseUser};
 use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
@@ -22,11 +23,13 @@ use crate::bus::services::{DeleteInstance, Instance, PutInstance};
 use crate::bus::txn::{Transact, Transacted};
 use crate::chat::direct::OpenDirect;
 use crate::chat::edits::{EditMessage, RedactMessage};
+use crate::chat::files::DeleteFile;
 use crate::chat::files::{AddFile, File, SweepFiles};
 use crate::chat::invitations::Invite;
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::messages::SendMessages;
 use crate::chat::pins::PinMessage;
+use crate::chat::posting::UpdatePosting;
 use crate::chat::push::{ClaimDue, ForgetDevice, KeepPushKey, PutDevice, PutNotifications};
 use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
@@ -49,8 +52,11 @@ use crate::feeds::journal::{KeepPlace, TrimJournal};
 use crate::ids::{FencingToken, Revision, RunId, SpaceId, TokenHash};
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
+use crate::moderation::checks::{Check, DeleteCheck, PutCheck};
+use crate::moderation::reports::DismissReport;
 use crate::moderation::reports::{CloseReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
+use crate::moderation::suspensions::SuspendUser;
 use crate::policy::{Policy, UpdatePolicy};
 
 /// The two clocks of an entry, stamped by the leader that proposes it.
@@ -380,4 +386,12 @@ commands! {
     ContinueCleanup -> Swept, once;
     UpdatePolicy -> Box<Policy>, keyed;
     UpdateGuest -> User, keyed;
+    SuspendUser -> Changed, keyed;
+    UpdatePosting -> Room, keyed;
+    DismissReport -> Deleted, keyed;
+    PutCheck -> Box<Check>, keyed;
+    DeleteCheck -> Deleted, keyed;
+    EraseUser -> Changed, keyed;
+    ContinueErasure -> Swept, once;
+    DeleteFile -> Deleted, keyed;
 }

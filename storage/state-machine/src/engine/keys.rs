@@ -9,22 +9,26 @@ use std::ops::Range;
 
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
 use crate::accounts::cleanup::CleanupRow;
+use crate::accounts::erasure::{ErasureRow, ErasureScanRow, PendingErasureRow};
 use crate::accounts::grants::GrantedSessionRow;
 use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::user_data::{DataKeysRow, DataRow};
 use crate::bus::consumers::{DeadRow, QueueRow, WindowRow};
 use crate::bus::elections::{CandidateRow, ElectionRow, ElectionsRow};
+use crate::bus::eviction::EvictionRow;
 use crate::bus::incoming::IncomingRow;
 use crate::bus::locks::{SharerRow, SharerSinceRow};
 use crate::bus::records::{RecordRow, RecordTimerRow};
 use crate::bus::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
 use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::chat::direct::DirectRow;
+use crate::chat::files::RemovedFileRow;
 use crate::chat::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnreferencedRow, UsageRow};
 use crate::chat::invitations::{InvitationRow, UserInvitationRow};
 use crate::chat::mentions::{MentionRow, ThreadMentionRow};
 use crate::chat::pins::PinRow;
+use crate::chat::posting::LastSentRow;
 use crate::chat::push::{DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, PushKeyRow, PushSettingsRow};
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
 use crate::chat::threads::{LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
@@ -38,12 +42,16 @@ use crate::feeds::private_events::PrivateEventRow;
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
+use crate::moderation::checks::CheckRow;
 use crate::moderation::former_accounts::{
     EverBannedRow, FormerAccountKeyRow, FormerAccountsRow, PredecessorsRow, SuccessorRow,
 };
+use crate::moderation::reports::RoomReportRow;
 use crate::moderation::reports::{ReportRow, ReportedRow};
 use crate::moderation::retention::{HourRow, RetentionIndexRow};
+use crate::moderation::suspensions::{SuspensionEndRow, SuspensionRow};
 use crate::policy::Policy as PolicyRow;
+use crate::policy::look_alikes::{LookAlikeBackfillRow, LookAlikeRow};
 use crate::policy::quota::QuotaRow;
 
 /// A row key, with the type of the row that is stored under it.
@@ -220,6 +228,30 @@ keys! {
     Successor { user: UserId } = 0xb6, SuccessorRow = 214, Nothing;
     /// What the user has used of the limits of the policy.
     Quota { user: UserId } = 0xb7, QuotaRow = 216, User;
+    /// A user's suspension. It outlives the account.
+    Suspension { user: UserId } = 0xb8, SuspensionRow = 217, Nothing;
+    /// The queue of suspensions that end by themselves.
+    SuspensionEnd { at_ms: u64, user: UserId } = 0xb9, SuspensionEndRow = 218, Nothing;
+    /// The unfinished search for the locks and candidacies of a user.
+    Eviction { user: UserId } = 0xba, EvictionRow = 219, Nothing;
+    /// A running or finished erasure of a user.
+    Erasure { user: UserId } = 0xbb, ErasureRow = 220, Nothing;
+    /// An erasure that waits for the next scan.
+    PendingErasure { user: UserId } = 0xbc, PendingErasureRow = 221, Nothing;
+    /// The running scan for the rows of erased users.
+    ErasureScan {} = 0xbd, ErasureScanRow = 222, Nothing;
+    /// A current or former name of a user, keyed by the hash of how it looks.
+    LookAlike { skeleton: TokenHash, user: UserId } = 0xbe, LookAlikeRow = 223, Nothing;
+    /// The first name from before cluster version 5 that has no `LookAlike` row yet.
+    LookAlikeBackfill {} = 0xbf, LookAlikeBackfillRow = 224, Nothing;
+    /// A check of new messages.
+    Check<'a> { name: &'a str } = 0xc0, CheckRow = 225, Nothing;
+    /// A report that the room's moderators have not dismissed.
+    RoomReport { room: RoomId, rev: Revision } = 0xc1, RoomReportRow = 226, Room;
+    /// When a user last sent to a room in slow mode.
+    LastSent { room: RoomId, user: UserId } = 0xc2, LastSentRow = 227, Room;
+    /// A deleted file that messages still describe.
+    RemovedFile { file: FileId } = 0xc3, RemovedFileRow = 228, Nothing;
 
     /// The position up to which a node has taken responsibility for sending push notifications.
     Notifier {} = 0x80, NotifierRow = 160, Nothing;

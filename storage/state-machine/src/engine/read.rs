@@ -12,10 +12,10 @@ use crate::engine::rows::{
     WaiterRow,
 };
 use crate::engine::version::{OPAQUE_REFUSALS, VERSION_FIRST};
-use crate::engine::view::View;
+use crate::engine::view::{Pair, View};
 use crate::entity::{Message, Role, RoomKind, UserRole};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
-use crate::moderation::bans;
+use crate::moderation::{bans, suspensions};
 use crate::names;
 use crate::policy::{self, Rights, enforce};
 
@@ -50,16 +50,17 @@ pub(crate) struct ResolvedUser {
     pub(crate) name: String,
     pub(crate) role: UserRole,
     pub(crate) is_guest: bool,
+    pub(crate) is_suspended: bool,
 }
 
 impl ResolvedUser {
     pub(crate) fn of(id: UserId, row: UserRow) -> Self {
-        let (name, role, is_guest) = (row.name, row.role.0, row.is_guest.0);
         Self {
             id,
-            name,
-            role,
-            is_guest,
+            name: row.name,
+            role: row.role.0,
+            is_guest: row.is_guest.0,
+            is_suspended: row.is_suspended.0,
         }
     }
 }
@@ -119,6 +120,12 @@ impl<V: View + ?Sized> Reader<'_, V> {
             .ok_or_else(|| Fatal::Corrupt(format!("the database row {key:?} is missing")))
     }
 
+    /// Returns the group's first key and its value, or `None` if the group is empty.
+    pub(crate) fn first(&self, group: &KeyGroup) -> Result<Option<Pair>, Fatal> {
+        let range = group.range(self.space);
+        Ok(self.view.scan(&range.start, &range.end, false, 1)?.pop())
+    }
+
     pub(crate) fn system(&self) -> Result<SystemRow, Fatal> {
         Ok(self.row(at::System {})?.unwrap_or_default())
     }
@@ -151,20 +158,26 @@ impl<V: View + ?Sized> Reader<'_, V> {
             let is_deleting = user.is_deleting.0;
             return Ok(Some((ResolvedUser::of(id, user), is_deleting)));
         }
-        let (name, role, is_guest) = (name.to_owned(), row.role.0, row.is_guest.0);
-        Ok(Some((
-            ResolvedUser {
-                id,
-                name,
-                role,
-                is_guest,
-            },
-            row.is_deleting.0,
-        )))
+        let user = ResolvedUser {
+            id,
+            name: name.to_owned(),
+            role: row.role.0,
+            is_guest: row.is_guest.0,
+            is_suspended: row.is_suspended.0,
+        };
+        Ok(Some((user, row.is_deleting.0)))
     }
 
     pub(crate) fn user(&self, user: UserId) -> Result<UserRow, Fatal> {
         self.require(at::User { user })
+    }
+
+    /// Returns the current name of a user or of root. `None` if the user was deleted.
+    pub(crate) fn name_of(&self, user: UserId) -> Result<Option<String>, Fatal> {
+        Ok(match user {
+            UserId::ROOT => Some(names::ROOT.to_owned()),
+            user => self.row(at::User { user })?.map(|row| row.name),
+        })
     }
 
     pub(crate) fn room_named(&self, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
@@ -199,7 +212,10 @@ impl<V: View + ?Sized> Reader<'_, V> {
             }),
             Caller::Session(token) => self.authenticate_session(*token, now_ms),
             Caller::User(name) => match self.active_user(name)? {
-                Some(user) => Ok(self.caller_of(user, now_ms)?),
+                Some(user) => {
+                    suspensions::check(self, &user, now_ms)?;
+                    Ok(self.caller_of(user, now_ms)?)
+                }
                 None => Err(Refusal::UnknownCaller { user: name.clone() }.into()),
             },
         }
@@ -213,6 +229,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
         };
         // The user exists, because deleting a user ends their sessions.
         let user = ResolvedUser::of(session.user, self.user(session.user)?);
+        suspensions::check(self, &user, now_ms)?;
         Ok(AuthenticatedCaller {
             session: Some((token, session.began)),
             ..self.caller_of(user, now_ms)?
@@ -226,6 +243,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
             name,
             role,
             is_guest,
+            ..
         } = user;
         Ok(AuthenticatedCaller {
             role,
@@ -236,9 +254,9 @@ impl<V: View + ?Sized> Reader<'_, V> {
         })
     }
 
-    /// Like [`Self::caller_of`], by id. `None` if the user was deleted.
+    /// Like [`Self::caller_of`], by id. `None` if the user was deleted or is suspended.
     pub(crate) fn caller_by_id(&self, user: UserId, now_ms: u64) -> Result<Option<AuthenticatedCaller>, Fatal> {
-        let row = self.row(at::User { user })?;
+        let row = self.row(at::User { user })?.filter(UserRow::may_act);
         row.map(|row| self.caller_of(ResolvedUser::of(user, row), now_ms))
             .transpose()
     }

@@ -10,8 +10,10 @@ use bincode::{Decode, Encode};
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::txn::operation_name;
 use crate::chat::files::FileId;
-use crate::engine::rejection::{Code, Rejection};
+use crate::engine::codec::Since;
+use crate::engine::rejection::{Cause, Code, Rejection};
 use crate::ids::{FencingToken, Position, Revision, Seq};
+use crate::moderation::refusal::ModerationRefusal;
 use crate::policy::enforce::Restriction;
 use crate::policy::quota::Quota;
 
@@ -361,7 +363,6 @@ pub enum Refusal {
         quota: Quota,
         limit: u64,
     },
-    /// This refusal is never stored, so that the request can be repeated with its idempotency key.
     QuotaUsed {
         quota: Quota,
         limit: u64,
@@ -370,6 +371,7 @@ pub enum Refusal {
     GuestWithRole {
         room: String,
     },
+    Moderation(ModerationRefusal),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -394,6 +396,7 @@ pub enum RoomAction {
     ListRedactions,
     RedactInDirect,
     RemoveReaction,
+    Reports,
 }
 
 /// An action that only root may perform, mostly on behalf of a node. Some are also open to admins.
@@ -420,6 +423,9 @@ pub enum PrivilegedAction {
     WriteAudit,
     Notify,
     Policy,
+    Suspend,
+    Checks,
+    Erase,
 }
 
 impl Refusal {
@@ -520,12 +526,24 @@ impl Refusal {
             | Refusal::TooManyCandidates { .. } => Code::RateLimited,
             Refusal::InOperation { refusal, .. } => refusal.code(),
             Refusal::Queue(refusal) => refusal.code(),
+            Refusal::Moderation(refusal) => refusal.code(),
             Refusal::IfMatch { .. } | Refusal::IfMatchAny { .. } | Refusal::IfNoneMatch { .. } => {
                 Code::PreconditionFailed
             }
             Refusal::OtherEpoch { .. } | Refusal::BeforeRoom { .. } | Refusal::PositionGone { .. } => {
                 Code::PositionExpired
             }
+        }
+    }
+
+    /// Returns the seconds until the refusal ends by itself, if it does. Such a refusal is never stored, so that the
+    /// request can be repeated with its idempotency key.
+    pub(crate) fn wait_s(&self) -> Option<u64> {
+        match self {
+            Refusal::QuotaUsed { wait_s, .. } | Refusal::Moderation(ModerationRefusal::SlowMode { wait_s }) => {
+                Some(*wait_s)
+            }
+            _ => None,
         }
     }
 
@@ -666,6 +684,7 @@ impl Refusal {
                 format!("{}: {}", operation_name(*succeeded, *index as usize), refusal.text())
             }
             Refusal::Queue(refusal) => refusal.text(),
+            Refusal::Moderation(refusal) => refusal.text(),
             Refusal::NotAllowed { rule, room } => rule.text(room),
             Refusal::OnlyRoot { what } => what.text().to_owned(),
             Refusal::NoSession => "the token is invalid or has expired".to_owned(),
@@ -756,6 +775,9 @@ impl RoomAction {
             RoomAction::ListRedactions => {
                 format!("only owners and moderators may see the bulk redactions of others in the room \"{room}\"")
             }
+            RoomAction::Reports => {
+                format!("only owners and moderators of a public room or a group may see the reports in \"{room}\"")
+            }
             RoomAction::Settings => {
                 format!("only owners may change the join and retention settings of the room \"{room}\"")
             }
@@ -788,6 +810,9 @@ impl PrivilegedAction {
             }
             PrivilegedAction::WriteAudit => "only a node may write to the audit",
             PrivilegedAction::Policy => "only admins and root may see or change the policy, or say who is a guest",
+            PrivilegedAction::Suspend => "only admins and root may suspend users or see suspensions",
+            PrivilegedAction::Checks => "only admins and root may see or change checks",
+            PrivilegedAction::Erase => "only admins and root may erase users or see erasures",
             PrivilegedAction::Notify => "only a node may send notifications",
         }
     }
@@ -795,10 +820,15 @@ impl PrivilegedAction {
 
 impl From<Refusal> for Rejection {
     fn from(refusal: Refusal) -> Self {
-        let mut rejection = Rejection::new(refusal.code(), refusal.text());
-        if let Refusal::QuotaUsed { wait_s, .. } = refusal {
-            rejection.quota_wait_s.0 = Some(wait_s);
+        let cause = match &refusal {
+            Refusal::QuotaUsed { .. } => Some(Cause::Quota),
+            Refusal::Moderation(refusal) => refusal.cause(),
+            _ => None,
+        };
+        Self {
+            cause: Since(cause),
+            wait_s: Since(refusal.wait_s()),
+            ..Rejection::new(refusal.code(), refusal.text())
         }
-        rejection
     }
 }

@@ -13,8 +13,35 @@ pub struct Rejection {
     pub code: Code,
     /// A human-readable description of what was refused.
     pub detail: String,
-    /// If a quota of the policy is used up, the seconds until it is renewed.
-    pub quota_wait_s: Since<5, Option<u64>>,
+    pub cause: Since<5, Option<Cause>>,
+    /// The seconds after which the same request may succeed, if they are known.
+    pub wait_s: Since<5, Option<u64>>,
+}
+
+/// Tells apart refusals that have the same [`Code`] and need different reactions. Tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum Cause {
+    /// A quota of the policy is used up.
+    Quota,
+    SlowMode,
+    Suspended,
+    ReadOnly,
+    /// A check refused the message, or could not be asked.
+    Check,
+}
+
+impl Cause {
+    /// Returns the cause's name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Cause::Quota => "quota",
+            Cause::SlowMode => "slow_mode",
+            Cause::Suspended => "suspended",
+            Cause::ReadOnly => "read_only",
+            Cause::Check => "check",
+        }
+    }
 }
 
 /// The part of a refusal that programs branch on. Stored variant tags are never reused.
@@ -59,7 +86,8 @@ impl Rejection {
         Self {
             code,
             detail: detail.into(),
-            quota_wait_s: Since(None),
+            cause: Since(None),
+            wait_s: Since(None),
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::engine::command::WaiterNode;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::Rejection;
 use crate::engine::version::REFUSALS_BY_KIND;
-use crate::entity::{Join, Member, Message, Retention, Role, Room, RoomKind, User, UserRole};
+use crate::entity::{Join, Member, Message, Posting, Retention, Role, Room, RoomKind, User, UserRole};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, TokenHash, UserId, WaiterId};
@@ -82,9 +82,16 @@ pub(crate) struct UserRow {
     /// True while the leader deletes the user in steps. The user can no longer act.
     pub(crate) is_deleting: Since<5, bool>,
     pub(crate) is_guest: Since<5, bool>,
+    /// Whether the user has a `Suspension` row.
+    pub(crate) is_suspended: Since<5, bool>,
 }
 
 impl UserRow {
+    /// Returns whether anything may still happen in the user's name.
+    pub(crate) fn may_act(&self) -> bool {
+        !self.is_deleting.0 && !self.is_suspended.0
+    }
+
     pub(crate) fn entity(self, id: UserId) -> User {
         User {
             user: self.name,
@@ -111,6 +118,7 @@ pub(crate) struct UserNameRow {
     /// Copies of the fields in `UserRow`.
     pub(crate) is_deleting: Since<5, bool>,
     pub(crate) is_guest: Since<5, bool>,
+    pub(crate) is_suspended: Since<5, bool>,
 }
 
 /// An entry in the index of a user's former names.
@@ -134,6 +142,7 @@ pub(crate) struct RoomRow {
     pub(crate) join: Since<4, Option<Join>>,
     /// The retention limits. `None` keeps all messages.
     pub(crate) retention: Since<4, Option<Retention>>,
+    pub(crate) posting: Since<5, Posting>,
 }
 
 impl RoomRow {
@@ -152,6 +161,7 @@ impl RoomRow {
             rev: tail.rev,
             join: self.join,
             retention: self.retention,
+            posting: self.posting,
         }
     }
 }
@@ -177,6 +187,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) join: Since<4, Option<Join>>,
     /// True if a member has hidden this direct room since its last message.
     pub(crate) has_hidden: Since<5, bool>,
+    /// A copy of the field in `RoomRow`.
+    pub(crate) posting: Since<5, Posting>,
 }
 
 impl RoomNameRow {

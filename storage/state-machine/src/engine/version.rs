@@ -11,7 +11,7 @@
 //! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
-//! | 5 | an index of the journal by kind of change; an index of mentions by thread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users and files |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its [`CommandProperties`];
@@ -32,6 +32,7 @@ use crate::engine::rows::{JournalStartRow, StoredResult, VersionRow};
 use crate::engine::view::View;
 use crate::feeds::changes;
 use crate::moderation::former_accounts;
+use crate::policy::look_alikes;
 
 /// The oldest cluster version that this build can be part of.
 pub const VERSION_MIN: u32 = 1;
@@ -126,6 +127,12 @@ pub(crate) const FORMER_ACCOUNTS: u32 = 5;
 /// From this version on there are a policy and guests.
 pub(crate) const POLICY: u32 = 5;
 
+/// From this version on there are suspensions, read-only rooms, slow mode, reports for moderators and checks.
+pub(crate) const MODERATION_TOOLS: u32 = 5;
+
+/// From this version on, users and files can be erased.
+pub(crate) const ERASURE: u32 = 5;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Returns the cluster version that an envelope needs. A node checks it before proposing, because an older build could
@@ -177,6 +184,9 @@ impl Rules for RaiseVersion {
         }
         if version < FORMER_ACCOUNTS && to >= FORMER_ACCOUNTS {
             former_accounts::mark_existing_bans(context)?;
+        }
+        if version < POLICY && to >= POLICY {
+            look_alikes::index_existing(context, "")?;
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

@@ -107,7 +107,7 @@ pub enum Touched {
     },
     /// A group or a hook was created, changed or deleted.
     Queues,
-    /// The policy changed.
+    /// The policy or a check changed.
     Policy,
 }
 

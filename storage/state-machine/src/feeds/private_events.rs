@@ -41,7 +41,7 @@ pub enum PrivateEvent {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PrivateEventRow {
-    what: PrivateEvent,
+    pub(crate) what: PrivateEvent,
 }
 
 /// The maximum number of old events that a new one deletes. It is more than one, so that a backlog shrinks.

@@ -26,7 +26,7 @@ use crate::{fields, names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BanRow {
-    by: String,
+    pub(crate) by: String,
     reason: Option<String>,
     at_ms: u64,
     /// The end of the ban on the wall clock, for display only.

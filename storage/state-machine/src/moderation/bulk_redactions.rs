@@ -27,7 +27,7 @@ pub const PURGES_MAX: usize = 20;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PurgeRow {
     sender: UserId,
-    by: String,
+    pub(crate) by: String,
     at_ms: u64,
     /// The seq of the next message to check. The redaction stops before the seq `end`.
     next: Seq,

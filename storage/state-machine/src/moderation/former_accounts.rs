@@ -1,8 +1,9 @@
-//! Makes bans and blocks outlive the account that they were aimed at.
+//! Makes bans, blocks and suspensions outlive the account that they were aimed at.
 //!
 //! Bans and blocks are stored by user id. When a user who was ever banned or blocked is deleted, a keyed hash of each of
 //! their names and identities remains, with that id. A new account with such a name or identity gets the id as a
-//! predecessor, and the bans and blocks of its predecessors apply to it. Nothing remains of other users.
+//! predecessor, and the bans and blocks of its predecessors apply to it. The same holds for a user who is suspended
+//! when they are deleted. Nothing remains of other users.
 
 use bincode::{Decode, Encode};
 use blake2::{Blake2b256, Digest};
@@ -15,6 +16,7 @@ use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::version::FORMER_ACCOUNTS;
 use crate::engine::view::View;
 use crate::ids::{TokenHash, UserId};
+use crate::moderation::suspensions;
 
 /// The maximum number of predecessors of an account, since each adds a lookup to checks of bans and blocks. A name or
 /// identity that has more cannot get a new account.
@@ -91,7 +93,10 @@ pub(crate) fn remember<V: View>(context: &mut Context<'_, V>, user: UserId, name
     }
     let read = context.read();
     let mut users = predecessors(&read, user)?;
-    if read.row(at::EverBanned { user })?.is_some() || read.row(at::Shunned { user })?.is_some() {
+    if read.row(at::EverBanned { user })?.is_some()
+        || read.row(at::Shunned { user })?.is_some()
+        || read.row(at::Suspension { user })?.is_some()
+    {
         users.push(user);
     }
     if users.is_empty() {
@@ -127,6 +132,7 @@ pub(crate) fn inherit<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     }
     for former in &users {
         context.put(at::Successor { user: *former }, &SuccessorRow(user));
+        suspensions::inherit(context, *former, user)?;
     }
     if !users.is_empty() {
         context.put(at::Predecessors { user }, &PredecessorsRow(users));

@@ -1,34 +1,46 @@
-//! Messages that people report to the admins.
+//! Messages that people report.
+//!
+//! Admins see all reports. A room's moderators see those of their room, without the reporter's name. Anybody can own a
+//! room, so moderators can only take a report off their own list, and never see those about their own messages.
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, RoomAccess, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRow, Row};
-use crate::engine::version::MODERATION;
+use crate::engine::version::{MODERATION, MODERATION_TOOLS};
 use crate::engine::view::View;
-use crate::entity::Message;
+use crate::entity::{Message, RoomKind};
 use crate::feeds::journal::Touched;
-use crate::ids::{Revision, RoomId, Seq};
+use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::policy::quota;
 use crate::{fields, names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReportRow {
-    room: RoomId,
+    pub(crate) room: RoomId,
     /// The room's name, stored so that the report can show it after the room is deleted.
     room_name: String,
     seq: Seq,
-    by: String,
+    pub(crate) by: String,
     reason: String,
     at_ms: u64,
     /// The message as it was when it was reported, so that its sender cannot destroy the evidence.
     copy: Since<5, Option<MessageRow>>,
+    is_dismissed: Since<5, bool>,
+    /// The reporter, whose name may have passed to another user.
+    pub(crate) by_id: Since<5, Option<UserId>>,
 }
+
+/// An entry in a room's list of reports. All of the data is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct RoomReportRow {}
 
 /// Records that a user has reported a message, so that their further reports of it are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -81,10 +93,15 @@ impl Rules for ReportMessage {
                 reason,
                 at_ms: context.wall_ms,
                 copy: context.since(Some(message)),
+                is_dismissed: Since(false),
+                by_id: context.since(Some(user)),
             };
             let rev = context.rev;
             context.put(key, &ReportedRow {});
             context.put(at::Report { rev }, &row);
+            if context.version >= MODERATION_TOOLS && found.kind != RoomKind::Direct {
+                context.put(at::RoomReport { room, rev }, &RoomReportRow {});
+            }
             context.touch(Touched::Report { rev });
         }
         Ok(Applied::new(Changed))
@@ -113,13 +130,143 @@ impl Rules for CloseReport {
         if !context.caller.is_admin() {
             return Err(PrivilegedAction::SeeReports.into());
         }
-        if context.read().row(at::Report { rev })?.is_none() {
-            return Err(Refusal::NoReport { report: rev }.into());
-        }
+        let row = context
+            .read()
+            .row(at::Report { rev })?
+            .ok_or(Refusal::NoReport { report: rev })?;
         context.check_conditions(Some(rev))?;
-        context.delete(at::Report { rev });
+        delete(context, row.room, rev);
+        Ok(Applied::new(Deleted))
+    }
+}
+
+pub(crate) fn delete<V: View>(context: &mut Context<'_, V>, room: RoomId, rev: Revision) {
+    context.delete(at::Report { rev });
+    if context.version >= MODERATION_TOOLS {
+        context.delete(at::RoomReport { room, rev });
+    }
+    context.touch(Touched::Report { rev });
+}
+
+/// Takes a report off its room's list. It stays open for the admins. For owners and moderators.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct DismissReport {
+    pub room: String,
+    pub report: Revision,
+}
+
+impl DismissReport {
+    pub fn new(room: String, report: Revision) -> Self {
+        Self { room, report }
+    }
+}
+
+impl Rules for DismissReport {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: MODERATION_TOOLS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let (read, who, rev) = (context.read(), &context.caller, self.report);
+        let room = moderated_room(&read, who, &self.room)?;
+        let row = match read.row(at::RoomReport { room, rev })? {
+            Some(_) => Some(read.require(at::Report { rev })?).filter(|row| row.is_shown_to(who)),
+            None => None,
+        };
+        let mut row = row.ok_or(Refusal::NoReport { report: rev })?;
+        context.check_conditions(Some(rev))?;
+        row.is_dismissed = Since(true);
+        context.put(at::Report { rev }, &row);
+        context.delete(at::RoomReport { room, rev });
         context.touch(Touched::Report { rev });
         Ok(Applied::new(Deleted))
+    }
+}
+
+/// Lists the reports that a room's moderators have not dismissed, oldest first. For owners and moderators.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ListRoomReports {
+    pub room: String,
+    pub page: ListReports,
+}
+
+impl ListRoomReports {
+    pub fn new(room: String, page: ListReports) -> Self {
+        Self { room, page }
+    }
+}
+
+impl TypedQuery for ListRoomReports {
+    type Answer = ListPage<Report, Revision>;
+
+    /// The scan may have to skip many reports about the caller.
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        self.page.check()
+    }
+
+    /// The reporter's name is empty.
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let room = moderated_room(read, who, &self.room)?;
+        let after = self
+            .page
+            .after
+            .map(|rev| at::RoomReport { room, rev }.encode(read.space));
+        let report = |key: &[u8], _: &[u8]| {
+            let rev = at::RoomReport::decode(key)?.rev;
+            let row = ReportRow {
+                by: String::new(),
+                ..read.require(at::Report { rev })?
+            };
+            row.is_shown_to(who).then(|| row.entity(read, rev)).transpose()
+        };
+        let group = KeyGroup::of::<at::RoomReport>(room);
+        Ok(list(read, group, after, self.page.limit, report, |last| last.report)?)
+    }
+}
+
+fn moderated_room<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+) -> Result<RoomId, Stop> {
+    let found = read.require_room(who, name)?;
+    read.check_room_access(who, name, &found)?;
+    RoomAccess::of(read, who, name, &found)?.check_reports()?;
+    Ok(found.room)
+}
+
+impl ReportRow {
+    fn is_shown_to(&self, who: &AuthenticatedCaller) -> bool {
+        who.is_admin() || self.copy.0.as_ref().is_some_and(|copy| copy.sender != who.id)
+    }
+
+    pub(crate) fn entity<V: View + ?Sized>(self, read: &Reader<'_, V>, report: Revision) -> Result<Report, Fatal> {
+        let (room, seq) = (self.room, self.seq);
+        let message = read.row(at::Message { room, seq })?;
+        Ok(Report {
+            report,
+            message: message.map(|row| row.entity(self.room_name.clone(), seq)),
+            copy: self.copy.0.map(|row| row.entity(self.room_name.clone(), seq)),
+            room: self.room_name,
+            seq,
+            by: self.by,
+            reason: self.reason,
+            at_ms: self.at_ms,
+            is_dismissed: self.is_dismissed.0,
+        })
     }
 }
 
@@ -142,6 +289,8 @@ pub struct Report {
     pub message: Option<Message>,
     /// The message as it was when it was reported. `None` for a report from before cluster version 5.
     pub copy: Option<Message>,
+    /// Whether a moderator has taken the report off the room's list.
+    pub is_dismissed: bool,
 }
 
 impl TypedQuery for ListReports {
@@ -161,26 +310,8 @@ impl TypedQuery for ListReports {
         }
         let after = self.after.map(|rev| at::Report { rev }.encode(read.space));
         let report = |key: &[u8], value: &[u8]| {
-            let ReportRow {
-                room,
-                room_name,
-                seq,
-                by,
-                reason,
-                at_ms,
-                copy,
-            } = ReportRow::from_bytes(value)?;
-            let message = read.row(at::Message { room, seq })?;
-            Ok::<_, Fatal>(Some(Report {
-                report: at::Report::decode(key)?.rev,
-                message: message.map(|row| row.entity(room_name.clone(), seq)),
-                copy: copy.0.map(|row| row.entity(room_name.clone(), seq)),
-                room: room_name,
-                seq,
-                by,
-                reason,
-                at_ms,
-            }))
+            let row = ReportRow::from_bytes(value)?;
+            row.entity(read, at::Report::decode(key)?.rev).map(Some)
         };
         let group = KeyGroup::all::<at::Report>();
         Ok(list(read, group, after, self.limit, report, |last| last.report)?)

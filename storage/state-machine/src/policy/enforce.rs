@@ -34,6 +34,7 @@ pub enum Restriction {
     Profile,
     Password,
     ManyUsers,
+    SlowModeBatch,
 }
 
 impl Restriction {
@@ -52,6 +53,7 @@ impl Restriction {
             Restriction::ManyUsers => {
                 "the policy lets you name at most 10 members for a new room: add the others later"
             }
+            Restriction::SlowModeBatch => "the room is in slow mode: send one message at a time",
             Restriction::Password => "the policy does not let this user have a new password",
         }
     }
@@ -103,6 +105,7 @@ pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Res
         | Command::React(_)
         | Command::RemoveReaction(_)
         | Command::AddFile(_)
+        | Command::DeleteFile(_)
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
         | Command::ReportMessage(_)

@@ -69,6 +69,8 @@ rights! {
     locks: bool = true, false, false;
     /// Whether the caller may change their own name and profile.
     profile: bool = true, true, false;
+    /// Whether the caller may choose a reserved name, or one that looks like another user's.
+    look_alike_names: bool = true, false, false;
     /// Whether the account may get a new password, from anybody.
     passwords: bool = true, true, false;
 }

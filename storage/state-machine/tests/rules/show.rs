@@ -46,6 +46,7 @@ pub(crate) fn response(response: &Response) -> String {
     match response {
         Response::User(user) => self::user(user),
         Response::Room(room) => self::room(room),
+        Response::Check(check) => format!("check {} rev={}", check.settings.check, check.rev),
         Response::Policy(policy) => self::policy(policy),
         Response::Member(Joined { member, invited, .. }) if invited.0 => format!("invited {}", member.user),
         Response::Member(Joined { member, created, .. }) => {

@@ -86,6 +86,8 @@ pub struct Rights {
     pub locks: bool,
     /// Whether they may change their own name and profile.
     pub profile: bool,
+    /// Whether they may choose a reserved name, or one that looks like another user's.
+    pub look_alike_names: bool,
     /// Whether their accounts may get a new password.
     pub passwords: bool,
 }

@@ -12,7 +12,7 @@ use crate::path::{path, with_query};
 use crate::upload::Upload;
 use crate::wire::schema;
 
-/// An uploaded file. It never changes.
+/// An uploaded file. It never changes, unless it is deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct File {
     #[schemars(with = "schema::FileId")]
@@ -30,6 +30,9 @@ pub struct File {
     pub width: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub height: Option<u32>,
+    /// True in a message whose file was deleted. Only `id` then has a meaning.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub removed: bool,
 }
 
 /// A link that lets anyone read the file for a few minutes, without a token.
@@ -48,6 +51,11 @@ impl Client {
         let path = with_query(path(&["files"])?, &[("name", upload.name.clone())]);
         let request = Request::write(Method::POST, path, None, self.next_key()).uploading(upload.begin());
         decode(&self.execute(&request).await?, true)
+    }
+
+    /// Deletes a file. The messages that name it show it as removed. For its uploader and for admins.
+    pub async fn delete_file(&self, id: &str) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["files", id])?).await
     }
 
     /// Starts downloading a file.

@@ -149,6 +149,38 @@ pub struct Report {
     /// The message as it was when it was reported. Absent for reports from before cluster version 5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copy: Option<Message>,
+    /// True if a moderator has taken the report off the room's list.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dismissed: bool,
+}
+
+/// A report as a room's moderators see it. It does not name the reporter.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RoomReport {
+    /// The report's id.
+    pub report: u64,
+    #[schemars(with = "schema::Name")]
+    pub room: String,
+    #[schemars(with = "schema::MessageSeq")]
+    pub seq: u64,
+    pub reason: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+    /// The message in its current state. Absent if it no longer exists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<Message>,
+    /// The message as it was when it was reported.
+    pub copy: Message,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RoomReportList {
+    /// Oldest first.
+    pub reports: Vec<RoomReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -222,6 +254,17 @@ impl Client {
     /// Returns one page of open reports, oldest first. Requires an admin. `limit` is 1 to 500.
     pub async fn reports(&self, limit: u32, cursor: Option<&str>) -> Result<ReportList, Error> {
         self.read(list(path(&["reports"])?, limit, cursor)).await
+    }
+
+    /// Returns one page of a room's reports, oldest first. For its owners and moderators. `limit` is 1 to 500.
+    pub async fn room_reports(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<RoomReportList, Error> {
+        self.read(list(path(&["rooms", room, "reports"])?, limit, cursor)).await
+    }
+
+    /// Takes a report off its room's list. It stays open for the admins.
+    pub async fn dismiss_report(&self, room: &str, report: u64) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["rooms", room, "reports", &report.to_string()])?)
+            .await
     }
 
     /// Closes a report that has been dealt with.

@@ -48,7 +48,26 @@ pub struct Room {
     /// The limits on the room's history. If absent, all messages are kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
+    /// Who may send and edit messages. If absent, all who may read the room.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub send: Option<Senders>,
+    /// The time that a user must wait between two messages. It is absent unless the room is in slow mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_ms: Option<u64>,
 }
+
+/// Who may write in a room: all who may read it, its members, or only its owners and moderators.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+#[non_exhaustive]
+pub enum Senders {
+    All,
+    Members,
+    Moderators,
+}
+
+string_enum!(Senders { "all" => All, "members" => Members, "moderators" => Moderators });
 
 /// The rule for who may join a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -23,7 +23,7 @@ impl Attachments {
     /// Records the files of a message, and returns the new ids of those that are already uploaded.
     pub(super) fn ids_of(&mut self, message: &Message) -> Result<Vec<String>, Fatal> {
         let mut ids = Vec::new();
-        for file in unpack(&message.files.0)? {
+        for file in unpack(&message.files.0)?.into_iter().filter(|file| !file.is_removed()) {
             ids.extend(self.uploaded.get(&file.id).cloned());
             self.seen.insert(file.id, file);
         }

@@ -4,6 +4,7 @@
 use bincode::{Decode, Encode};
 
 use super::{find, holders, remove_exclusive_holder, save, sharing};
+use super::{grant_to_waiters, must_lock};
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
 use crate::engine::codec::Since;
 use crate::engine::refusal::Refusal;
@@ -12,6 +13,7 @@ use crate::engine::rows::LockRow;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::ids::FencingToken;
+use crate::ids::{LockId, UserId};
 use crate::{fields, names};
 
 pub const REASON_BYTES_MAX: usize = 256;
@@ -36,7 +38,7 @@ pub struct LockBroken {
 /// The last time that a lock was broken (forcibly taken from its holders), as stored in the lock's row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Break {
-    pub(super) info: LockBroken,
+    pub(crate) info: LockBroken,
     /// The smallest and largest token of the holders from which the lock was taken.
     tokens: (FencingToken, FencingToken),
 }
@@ -86,6 +88,25 @@ impl Rules for BreakLock {
         save(context, id, row)?;
         Ok(Applied::new(Deleted))
     }
+}
+
+/// Takes the lock from one user, and leaves it to its other holders or to the next waiter.
+pub(crate) fn evict<V: View>(context: &mut Context<'_, V>, id: LockId, user: UserId) -> Result<(), Stop> {
+    let mut row = must_lock(context, id)?;
+    let before = row.clone();
+    if row.holder.as_ref().is_some_and(|holder| holder.caller == user) {
+        remove_exclusive_holder(context, id, &mut row)?;
+    }
+    for sharer in sharing::all(&context.read(), id, &row)? {
+        if sharer.caller == user {
+            sharing::remove(context, id, &mut row, &sharer);
+        }
+    }
+    if row == before {
+        return Ok(());
+    }
+    grant_to_waiters(context, id, &mut row)?;
+    save(context, id, row)
 }
 
 /// Refuses a token whose holder lost the lock when it was last broken. The refusal includes the reason that was given

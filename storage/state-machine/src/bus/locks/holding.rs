@@ -121,8 +121,12 @@ pub(super) fn grant_to_waiters<V: View>(
         let first = waiting::waiters(context, id, row, 1)?.pop();
         let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("a waiter of lock {id} is missing")))?;
         row.served = since;
-        // Skip deleted users. They would hold the lock for a full ttl, and only an admin could release it.
-        let is_alive = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
+        // Skip deleted and suspended users. They would hold the lock for a full ttl, and only an admin could release it.
+        let is_alive = waiter.caller == UserId::ROOT
+            || context
+                .read()
+                .row(at::User { user: waiter.caller })?
+                .is_some_and(|row| row.may_act());
         if waiter.deadline_ms <= context.now_ms() || !is_alive {
             waiting::refuse_waiter(context, id, row, since, &waiter)?;
             continue;

@@ -68,7 +68,7 @@ pub(crate) struct Sharers {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SharerRow {
-    holder: HolderRow,
+    pub(crate) holder: HolderRow,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

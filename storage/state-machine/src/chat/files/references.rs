@@ -98,7 +98,7 @@ pub(crate) fn remove_references<V: View>(
     room: RoomId,
     packed: &[u8],
 ) -> Result<(), Fatal> {
-    for file in unpack(packed)? {
+    for file in unpack(packed)?.into_iter().filter(|file| !file.is_removed()) {
         let key = at::FileRoom { file: file.id, room };
         match context.read().require(key)?.messages - 1 {
             0 => release_from_room(context, room, file.id)?,
@@ -116,9 +116,11 @@ pub(super) fn release_from_room<V: View>(
 ) -> Result<(), Fatal> {
     context.delete(at::FileRoom { file, room });
     context.delete(at::RoomFile { room, file });
-    let mut row = context.read().require(at::File { file })?;
-    row.rooms -= 1;
-    put(context, row);
+    // The file may have been deleted.
+    if let Some(mut row) = context.read().row(at::File { file })? {
+        row.rooms -= 1;
+        put(context, row);
+    }
     Ok(())
 }
 
@@ -150,8 +152,9 @@ pub(crate) fn change_avatar<V: View>(
         row.avatars += 1;
         put(context, row);
     }
-    if let Some(Ok(file)) = from.map(str::parse) {
-        let mut row = context.read().require(at::File { file })?;
+    if let Some(Ok(file)) = from.map(str::parse)
+        && let Some(mut row) = context.read().row(at::File { file })?
+    {
         row.avatars -= 1;
         put(context, row);
     }

@@ -2,8 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::references;
-use crate::chat::contents;
+use super::{references, removal};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
@@ -49,7 +48,8 @@ impl Rules for SweepFiles {
             context.touch(Touched::Files);
         }
         for unnamed in overdue(&context.read(), context.now_ms(), SWEPT_MAX)? {
-            remove(context, unnamed)?;
+            let row = context.read().require(at::File { file: unnamed.file })?;
+            removal::delete_rows(context, &row)?;
             context.touch(Touched::Files);
         }
         let more = is_sweep_due(&*context.state, context.space, context.now_ms())?;
@@ -61,24 +61,6 @@ impl Rules for SweepFiles {
 pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Result<bool, Fatal> {
     let read = Reader { view, space };
     Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty())
-}
-
-fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result<(), Fatal> {
-    let key = at::File { file: unnamed.file };
-    let row = context.read().require(key)?;
-    context.delete(key);
-    context.delete(unnamed);
-    let key = at::Usage { user: row.sender };
-    // The sender may have been deleted.
-    if let Some(mut usage) = context.read().row(key)? {
-        usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
-        usage.files -= 1;
-        match usage.files {
-            0 => context.delete(key),
-            _ => context.put(key, &usage),
-        }
-    }
-    contents::release(context, row.file.content.digest)
 }
 
 fn dropped_room<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<at::DroppedRoom>, Fatal> {

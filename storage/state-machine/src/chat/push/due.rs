@@ -369,7 +369,11 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
     if !is_wanted || settings.rev > rev || blocks::is_blocked(read, said.row.sender, user)? {
         return Ok(None);
     }
-    let name = read.user(user)?.name;
+    let account = read.user(user)?;
+    if !account.may_act() {
+        return Ok(None);
+    }
+    let name = account.name;
     match read.member(room.id, user, &name)? {
         Some(member) if !member.muted.0 && is_unread(read, room, said, &member)? => Ok(Some(Notification {
             due,

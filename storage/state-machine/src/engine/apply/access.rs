@@ -145,6 +145,10 @@ impl<'a> RoomAccess<'a> {
         (self.is_moderator() && !self.is_peer) || (own && self.can_read_and_write())
     }
 
+    pub(crate) fn check_reports(&self) -> Result<(), Stop> {
+        self.check(self.is_moderator() && !self.is_peer, RoomAction::Reports)
+    }
+
     pub(crate) fn check_list_invited(&self) -> Result<(), Stop> {
         self.check(self.is_moderator(), RoomAction::ListInvited)
     }

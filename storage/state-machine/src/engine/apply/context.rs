@@ -136,8 +136,9 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Runs a command if the cluster version and the policy allow it. It is not enough that this build knows the command, because all
-    /// nodes must decide the same. If `keep` is true, the result includes the value to store under the idempotency key.
+    /// Runs a command if the cluster version and the policy allow it. It is not enough that this build knows the
+    /// command, because all nodes must decide the same. If `keep` is true, the result includes the value to store under
+    /// the idempotency key.
     pub(crate) fn run(&mut self, command: Command, keep: bool) -> Result<AppliedAny, Stop> {
         let (needed, version) = (command.traits().since, self.version);
         if version < needed {

@@ -4,6 +4,7 @@
 //!
 //! Some failures are not recorded: invalid requests, unknown callers, and this module's own refusals.
 
+use super::Context;
 use super::outcome::Response;
 use super::rules::ReplayContext;
 use crate::engine::command::{Command, Idempotency};
@@ -104,6 +105,20 @@ pub(crate) fn finalize_result<V: View>(
         state.put(row_key, DedupRow { decided, ..record }.to_bytes());
     }
     Ok(())
+}
+
+/// Deletes a record before it expires.
+pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, record: at::Dedup<'_>, row: &DedupRow) {
+    let (at::Dedup { caller, key }, expires_ms) = (record, row.expires_ms);
+    context.delete_invisible(record);
+    context.delete_invisible(at::DedupExpiry {
+        expires_ms,
+        caller,
+        key,
+    });
+    context.system.dedup_records -= 1;
+    // This stores the changed count.
+    context.persist_clock();
 }
 
 /// Deletes a bounded number of expired records. Skips the scan if none has expired.

@@ -12,7 +12,8 @@
 //!   no revision and writes nothing. Its result is still recorded if it has an idempotency key. A heartbeat takes no
 //!   revision either, but writes its expiry time and the clock.
 //! - A refusal reports the first failed check, in the contract's order: 400, 401, replay, 404, 403, 412, 409, 422.
-//!   The policy's 403 for a whole kind of command comes before 404, and its quotas are checked last.
+//!   The policy's 403 for a whole kind of command comes before 404. Quotas and slow mode are checked last, except
+//!   the quota of new rooms.
 
 mod access;
 mod check;
@@ -147,7 +148,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
     }
 
-    let ticket = ticket.filter(|_| !matches!(result, Err(Refusal::QuotaUsed { .. })));
+    let ticket = ticket.filter(|_| result.as_ref().err().and_then(Refusal::wait_s).is_none());
     let keyed = ticket.is_some();
     if changed || keyed {
         dedup::sweep(state, space, &mut system)?;

@@ -16,6 +16,7 @@ use crate::event::{Event, Topic};
 use crate::feeds::changes;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, FencingToken, LockId, Revision, Seq};
+use crate::moderation::checks::Check;
 use crate::policy::Policy;
 
 /// The result of one command. It is sent back to the node that received the request.
@@ -91,6 +92,7 @@ responses! {
     Requeued(Requeued),
     Incoming(Incoming),
     Policy(Box<Policy>),
+    Check(Box<Check>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

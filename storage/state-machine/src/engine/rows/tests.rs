@@ -197,6 +197,7 @@ fn rows() {
     );
     golden(
         UserRow {
+            is_suspended: Since::default(),
             name: "a".to_owned(),
             display_name: "A".to_owned(),
             email: Some("e".to_owned()),
@@ -213,6 +214,7 @@ fn rows() {
     );
     golden(
         UserNameRow {
+            is_suspended: Since::default(),
             user: UserId(3),
             role: Since(UserRole::User),
             former: Since(false),
@@ -223,6 +225,7 @@ fn rows() {
     );
     golden(
         UserNameRow {
+            is_suspended: Since::default(),
             user: UserId(3),
             role: Since(UserRole::Admin),
             former: Since(false),
@@ -235,6 +238,7 @@ fn rows() {
     golden(FormerNameRow {}, "3001");
     golden(
         RoomRow {
+            posting: Since::default(),
             name: "r".to_owned(),
             kind: RoomKind::Group,
             title: Some("T".to_owned()),
@@ -249,6 +253,7 @@ fn rows() {
     );
     golden(
         RoomNameRow {
+            posting: Since::default(),
             room: RoomId(3),
             kind: RoomKind::Direct,
             created_rev: Revision(4),
@@ -842,6 +847,7 @@ fn entries() {
 fn outcomes() {
     let name = || "n".to_owned();
     let user = UserRow {
+        is_suspended: Since::default(),
         name: name(),
         display_name: name(),
         email: None,
@@ -855,6 +861,7 @@ fn outcomes() {
         is_guest: Since::default(),
     };
     let room = RoomRow {
+        posting: Since::default(),
         name: name(),
         kind: RoomKind::Public,
         title: None,

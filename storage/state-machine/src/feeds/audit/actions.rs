@@ -6,6 +6,7 @@ use crate::accounts::identities::Identity;
 use crate::accounts::users::UpdateUser;
 use crate::bus::consumers::QueueKind;
 use crate::chat::messages::NewMessage;
+use crate::chat::rooms::UpdateRoom;
 use crate::engine::command::{Command, Patch};
 use crate::entity::{Role, UserRole};
 use crate::ids::{Revision, Seq, UserId};
@@ -80,6 +81,14 @@ actions! {
     DeleteIncoming = "incoming.delete";
     RemoveReaction = "reaction.remove";
     UpdatePolicy = "policy.update";
+    Suspend = "suspension.put";
+    LiftSuspension = "suspension.remove";
+    DismissReport = "report.dismiss";
+    PutCheck = "check.put";
+    DeleteCheck = "check.delete";
+    EraseUser = "user.erase";
+    DeleteFile = "file.delete";
+    ExportUser = "user.export";
 }
 
 /// A detail of an audited action. Tags are never reused.
@@ -103,7 +112,7 @@ pub enum AuditDetail {
     /// The node that the added node replaces.
     Replaces(u64),
     Lock(String),
-    /// The name of a consumer group or a hook.
+    /// The name of a consumer group, a hook or a check, or the id of a file.
     Name(String),
 }
 
@@ -119,6 +128,8 @@ pub enum Field {
     Join,
     Retention,
     Guest,
+    Send,
+    SlowMs,
 }
 
 impl Field {
@@ -134,6 +145,8 @@ impl Field {
             Field::Join => "join",
             Field::Retention => "retention",
             Field::Guest => "guest",
+            Field::Send => "send",
+            Field::SlowMs => "slow_ms",
         }
     }
 }
@@ -184,18 +197,26 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         }
         Command::CreateRoom(it) => (AuditAction::CreateRoom, vec![room(&it.room)]),
         Command::OpenDirect(it) => (AuditAction::CreateRoom, vec![user(&it.user)]),
-        Command::UpdateRoom(it) => {
-            let changed = fields(&[
-                (Field::Title, it.title != Patch::Keep),
-                (Field::Attributes, it.attributes != Patch::Keep),
-                (Field::Join, it.join.0 != Patch::Keep),
-                (Field::Retention, it.retention.0 != Patch::Keep),
-            ]);
-            (
-                AuditAction::UpdateRoom,
-                [room(&it.room)].into_iter().chain(changed).collect(),
-            )
+        Command::UpdateRoom(it) => (AuditAction::UpdateRoom, of_room_update(it, false, false)),
+        Command::UpdatePosting(it) => (
+            AuditAction::UpdateRoom,
+            of_room_update(&it.update, it.send.is_some(), it.slow_ms.is_some()),
+        ),
+        Command::SuspendUser(it) => {
+            let action = either(it.terms.is_some(), (AuditAction::Suspend, AuditAction::LiftSuspension));
+            (action, vec![user(&it.user)])
         }
+        Command::EraseUser(it) => {
+            let about = [user(&it.user)].into_iter().chain(it.id.map(AuditDetail::UserId));
+            (AuditAction::EraseUser, about.collect())
+        }
+        Command::DismissReport(it) => (
+            AuditAction::DismissReport,
+            vec![room(&it.room), AuditDetail::Report(it.report)],
+        ),
+        Command::PutCheck(it) => (AuditAction::PutCheck, named(&it.check, it.room.as_ref())),
+        Command::DeleteCheck(it) => (AuditAction::DeleteCheck, named(&it.check, None)),
+        Command::DeleteFile(it) => (AuditAction::DeleteFile, named(&it.file.to_string(), None)),
         Command::DeleteRoom(it) => (AuditAction::DeleteRoom, vec![room(&it.room)]),
         Command::PutMember(it) => {
             let mut about = vec![room(&it.room), user(&it.user)];
@@ -293,6 +314,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::SweepFiles(_)
         | Command::AdvanceRedactions(_)
         | Command::ContinueCleanup(_)
+        | Command::ContinueErasure(_)
         | Command::KeepAudit(_)
         | Command::NoteAudit(_) => return None,
     })
@@ -311,6 +333,21 @@ fn of_update(it: &UpdateUser, sets_guest: bool) -> Vec<AuditDetail> {
         (Field::Guest, sets_guest),
     ]));
     about
+}
+
+fn of_room_update(it: &UpdateRoom, sets_send: bool, sets_slow_ms: bool) -> Vec<AuditDetail> {
+    let changed = fields(&[
+        (Field::Title, it.title != Patch::Keep),
+        (Field::Attributes, it.attributes != Patch::Keep),
+        (Field::Join, it.join.0 != Patch::Keep),
+        (Field::Retention, it.retention.0 != Patch::Keep),
+        (Field::Send, sets_send),
+        (Field::SlowMs, sets_slow_ms),
+    ]);
+    [AuditDetail::Room(it.room.clone())]
+        .into_iter()
+        .chain(changed)
+        .collect()
 }
 
 /// Returns whether the message overrides its sender or its time.

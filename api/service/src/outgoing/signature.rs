@@ -1,4 +1,4 @@
-//! Signs hook requests as specified by <https://www.standardwebhooks.com>, so that receivers can verify them.
+//! Signs the requests of hooks and checks as specified by <https://www.standardwebhooks.com>, so that receivers can verify them.
 
 use aws_lc_rs::hmac;
 use base64::Engine;
@@ -10,20 +10,21 @@ const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
 const SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
 
 /// Formats the secret as the receivers' libraries expect it.
-pub(crate) fn format_secret(secret: &[u8]) -> String {
+pub fn format_secret(secret: &[u8]) -> String {
     format!("whsec_{}", STANDARD.encode(secret))
 }
 
-pub(super) struct Signer(hmac::Key);
+#[non_exhaustive]
+pub struct Signer(hmac::Key);
 
 impl Signer {
-    pub(super) fn new(secret: &[u8]) -> Self {
+    pub fn new(secret: &[u8]) -> Self {
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
     }
 
     /// Returns the signed headers. `id` must be visible ASCII without dots, because dots separate the signed parts.
     /// `now_s` is the time of this attempt.
-    pub(super) fn headers(&self, id: &str, now_s: i64, body: &[u8]) -> HeaderMap {
+    pub fn headers(&self, id: &str, now_s: i64, body: &[u8]) -> HeaderMap {
         let mut signed = hmac::Context::with_key(&self.0);
         signed.update(format!("{id}.{now_s}.").as_bytes());
         signed.update(body);

@@ -1,0 +1,84 @@
+//! Erasing a user, and exporting all that is stored about one.
+
+use std::io::Write;
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::attempt::Request;
+use crate::calls::list;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::schema;
+
+/// A running or finished erasure of a user, with what it has removed so far.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Erasure {
+    /// The user's id.
+    pub id: u64,
+    /// The user's name. Absent once the erasure is done.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub user: Option<String>,
+    /// The admin who asked for it. Absent if that admin was deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+    /// Absent while the erasure is running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Time")]
+    pub done_at: Option<String>,
+    pub messages: u64,
+    pub reactions: u64,
+    pub files: u64,
+    pub rooms: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ErasureList {
+    /// Ordered by user id.
+    pub erasures: Vec<Erasure>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+impl Client {
+    /// Starts erasing a user with all that the user made. With `id`, the account may already be deleted. Admins only.
+    pub async fn erase_user(&self, user: &str, id: Option<u64>) -> Result<(), Error> {
+        let query = [("erase", Some("true".to_owned())), ("id", id.map(|id| id.to_string()))];
+        self.write_no_content(Method::DELETE, with_query(path(&["users", user])?, &query))
+            .await
+    }
+
+    /// Returns one page of the erasures. Admins only. `limit` is 1 to 500.
+    pub async fn erasures(&self, limit: u32, cursor: Option<&str>) -> Result<ErasureList, Error> {
+        self.read(list(path(&["erasures"])?, limit, cursor)).await
+    }
+
+    /// Returns the erasure of the user with this id, if there is one. Admins only.
+    pub async fn erasure(&self, id: u64) -> Result<Option<Erasure>, Error> {
+        let path = with_query(path(&["erasures"])?, &[("id", Some(id.to_string()))]);
+        Ok(self.read::<ErasureList>(path).await?.erasures.pop())
+    }
+
+    /// Writes a zip of all that is stored about a user to `out`, and returns its size. For that user and for admins. The
+    /// call has no deadline, and fails if the node does.
+    pub async fn export_user(&self, user: &str, out: &mut (impl Write + Send)) -> Result<u64, Error> {
+        let mut opened = self.open(&Request::read(path(&["users", user, "export"])?)).await?;
+        let failed = |detail: String| Error::Unavailable { detail, problem: None };
+        let mut bytes = 0;
+        while let Some(piece) =
+            (opened.response.chunk().await).map_err(|_| failed(format!("the export stopped after {bytes} bytes")))?
+        {
+            out.write_all(&piece)
+                .map_err(|error| failed(format!("failed to write the export: {error}")))?;
+            bytes += piece.len() as u64;
+        }
+        Ok(bytes)
+    }
+}

@@ -1,0 +1,220 @@
+//! Asks the [checks](quorate_state_machine::moderation::checks) about a user's message or edit before it is proposed.
+
+use std::sync::RwLock;
+use std::time::{Duration, Instant};
+
+use prometheus::{IntCounterVec, Opts, Registry};
+use quorate_client::wire::{CheckAnswer, CheckEvent, CheckRequest, CheckedMessage};
+use quorate_state_machine::moderation::checks::{CheckPlan, OnFailure, PlanChecks, PutCheck};
+use quorate_state_machine::{Caller, Command, Envelope, Topic, fields};
+use tokio::sync::watch;
+
+use crate::auth::token::hex_digest;
+use crate::error::{Cause, Error, Kind};
+use crate::outgoing::signature::Signer;
+use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, deadline_with_slack};
+use crate::service::Service;
+
+/// A check's response may be this much larger than the request. A larger one counts as a failure.
+const GROWTH_BYTES_MAX: usize = 128 << 10;
+
+pub(crate) struct Checks {
+    /// Holds a receiver if the store had no check when the receiver last saw a change. It saves each send a read. The
+    /// lock is never held across an await.
+    none_since: RwLock<Option<watch::Receiver<u64>>>,
+    answers: IntCounterVec,
+}
+
+impl Checks {
+    pub(crate) fn new(registry: &Registry) -> Self {
+        let about = "Requests to checks of messages, by result: allow, replace, refuse or failed";
+        let answers = IntCounterVec::new(Opts::new("quorate_checks_total", about), &["result"]);
+        let answers = answers.expect("the name and the label are valid");
+        registry
+            .register(Box::new(answers.clone()))
+            .expect("the metric is registered once");
+        Self {
+            none_since: RwLock::default(),
+            answers,
+        }
+    }
+
+    /// Returns false if no check can apply to the command, as far as this node knows.
+    pub(crate) fn may_apply(&self, replica: &SharedReplica, envelope: &Envelope) -> bool {
+        let is_message = matches!(envelope.command, Command::SendMessages(_) | Command::EditMessage(_));
+        if !is_message || envelope.caller == Caller::Root {
+            return false;
+        }
+        let known = self.none_since.read().expect("nothing panics while it holds the lock");
+        if known
+            .as_ref()
+            .is_some_and(|hints| hints.has_changed().is_ok_and(|changed| !changed))
+        {
+            return false;
+        }
+        drop(known);
+        // Watch before reading, so that no change is missed.
+        let mut hints = replica.watch(Topic::checks());
+        hints.mark_unchanged();
+        let any = replica.has_checks();
+        if !any {
+            *self.none_since.write().expect("nothing panics while it holds the lock") = Some(hints);
+        }
+        any
+    }
+}
+
+/// Asks each check in turn. Returns the first refusal, and otherwise leaves the accepted texts in the command.
+pub(crate) async fn run(
+    service: &Service,
+    envelope: &mut Envelope,
+    deadline: Instant,
+    path_and_query: &str,
+) -> Result<(), Error> {
+    envelope.command.check().map_err(Error::refused)?;
+    let Some(plan) = plan(service, envelope, deadline, path_and_query).await? else {
+        return Ok(());
+    };
+    let (mut request, mut texts) = describe(&mut envelope.command, &plan);
+    if texts.is_empty() {
+        return Ok(());
+    }
+    // A repeated request has the same id, so that a check can recognize it.
+    let key = envelope.idempotency.as_ref().map(|idempotency| &idempotency.key);
+    let key = key.cloned().unwrap_or_else(|| rand::random::<u128>().to_string());
+    let id = hex_digest(&[&plan.sender_id.to_string(), &key]);
+    for check in &plan.checks {
+        let (settings, name) = (&check.settings, &check.settings.check);
+        request.check.clone_from(name);
+        let answer = ask(service, settings, &id, &request).await;
+        let count = |result| service.checks.answers.with_label_values(&[result]).inc();
+        let refused = |error| {
+            Err(Error {
+                cause: Some(Cause::Check),
+                ..error
+            })
+        };
+        match answer {
+            Ok(CheckAnswer::Refuse { reason }) => {
+                count("refuse");
+                return refused(Error::forbidden(format!("the message was refused: {reason}")));
+            }
+            Ok(CheckAnswer::Replace { texts }) => {
+                count("replace");
+                (request.messages.iter_mut().zip(texts)).for_each(|(message, text)| message.text = text);
+            }
+            Ok(_) => count("allow"),
+            Err(why) => {
+                count("failed");
+                tracing::warn!(check = name, why, "a check of messages failed");
+                if settings.on_failure == OnFailure::Refuse {
+                    return refused(Error::new(
+                        Kind::NotReady,
+                        "the message could not be checked: try again later",
+                    ));
+                }
+            }
+        }
+    }
+    (texts.iter_mut().zip(request.messages)).for_each(|(text, message)| **text = message.text);
+    Ok(())
+}
+
+async fn plan(
+    service: &Service,
+    envelope: &Envelope,
+    deadline: Instant,
+    path_and_query: &str,
+) -> Result<Option<CheckPlan>, Error> {
+    let mut question = PlanChecks::default();
+    (question.room, question.client_ids) = match &envelope.command {
+        Command::SendMessages(send) => (
+            send.room.clone(),
+            send.messages.iter().map(|it| it.client_id.clone()).collect(),
+        ),
+        Command::EditMessage(edit) => (edit.room.clone(), Vec::new()),
+        _ => return Ok(None),
+    };
+    question.idempotency_key = envelope.idempotency.as_ref().map(|idempotency| idempotency.key.clone());
+    question.now_ms = service.replica.status().elapsed_ms;
+    let options = ReadOptions {
+        deadline,
+        level: Level::Linearizable,
+        min_position: None,
+    };
+    let asked = service.replica.ask(envelope.caller.clone(), question, options);
+    let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
+        .await
+        .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
+        .map_err(|error| Error::from_replica(error, true, path_and_query))?;
+    answered.answer.map_err(Error::refused)
+}
+
+/// Returns the request for the checks, and the command's text for each message in it. A message that is already stored
+/// is left out. It gets the text that it was stored with, so that it counts as a repetition.
+fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Vec<&'a mut String>) {
+    let (mut request, mut texts) = (CheckRequest::default(), Vec::new());
+    (request.sender, request.sender_id, request.guest) = (plan.sender.clone(), plan.sender_id.0, plan.is_guest);
+    match command {
+        Command::SendMessages(send) => {
+            request.room.clone_from(&send.room);
+            let mut repeated = plan.repeated.iter().peekable();
+            for (index, message) in send.messages.iter_mut().enumerate() {
+                if let Some((_, stored)) = repeated.next_if(|(at, _)| *at == index) {
+                    message.text = stored.clone().unwrap_or_default();
+                    continue;
+                }
+                let mut shown = CheckedMessage::default();
+                (shown.text, shown.kind) = (message.text.clone(), message.kind.clone());
+                shown.attributes = message
+                    .attributes
+                    .clone()
+                    .and_then(|text| serde_json::value::RawValue::from_string(text).ok());
+                shown.files = message.files.0.iter().map(ToString::to_string).collect();
+                request.messages.push(shown);
+                texts.push(&mut message.text);
+            }
+        }
+        Command::EditMessage(edit) => {
+            let mut shown = CheckedMessage::default();
+            (shown.text, shown.seq) = (edit.text.clone(), Some(edit.seq.0));
+            (request.event, request.room, request.messages) = (CheckEvent::Edit, edit.room.clone(), vec![shown]);
+            texts.push(&mut edit.text);
+        }
+        _ => {}
+    }
+    (request, texts)
+}
+
+/// Asks one check. The error says why it gave no valid answer.
+async fn ask(service: &Service, check: &PutCheck, id: &str, request: &CheckRequest) -> Result<CheckAnswer, String> {
+    let body = serde_json::to_vec(request).map_err(|error| error.to_string())?;
+    let headers = Signer::new(&check.endpoint.secret).headers(id, jiff::Timestamp::now().as_second(), &body);
+    let (bytes_max, timeout) = (body.len() + GROWTH_BYTES_MAX, Duration::from_millis(check.timeout_ms));
+    // A client could avoid the check by choosing a short time-out for its request. So the check always gets its whole
+    // time, and a write that has no time left fails.
+    let asked = tokio::time::timeout(
+        timeout,
+        service.outgoing.ask(&check.endpoint.url, headers, body, bytes_max),
+    )
+    .await;
+    let (head, body) = asked
+        .map_err(|_| format!("no answer within {} ms", check.timeout_ms))?
+        .map_err(|error| error.to_string())?;
+    if !head.status.is_success() {
+        return Err(format!("it answered {}", head.status));
+    }
+    let answer = serde_json::from_slice(&body).map_err(|error| {
+        format!(
+            "its answer is not valid at line {}, column {}",
+            error.line(),
+            error.column()
+        )
+    })?;
+    if let CheckAnswer::Replace { texts } = &answer
+        && (texts.len() != request.messages.len() || texts.iter().any(|text| fields::text(text).is_err()))
+    {
+        return Err("`texts` must have one valid text for each message".to_owned());
+    }
+    Ok(answer)
+}

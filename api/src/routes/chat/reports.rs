@@ -1,0 +1,132 @@
+//! Routes for reports of messages, for admins and for a room's moderators.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::moderation::reports::{DismissReport, ListRoomReports, Report};
+use quorate_state_machine::{CloseReport, Code, ListPage, ListReports, ReportMessage, Revision, fields};
+
+use crate::http::cursor::{self, List};
+use crate::http::json::Object;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::message;
+use crate::render::time::format_ms;
+use crate::routes::{Table, page_params, with_next_link};
+
+const REPORTS: List = List('p');
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .add(
+            Operation::post(
+                "/v1/rooms/{room}/messages/{seq}/reports",
+                "reportMessage",
+                "Report a message to the admins and the room's moderators",
+            )
+            .json::<wire::NewReport>()
+            .accepted()
+            .errors(&[Code::Conflict])
+            .also_in_transactions(),
+            report,
+        )
+        .add(
+            Operation::read("/v1/reports", "listReports", "List the open reports")
+                .description("Oldest first. For admins.")
+                .list::<wire::ReportList>()
+                .errors(&[Code::Forbidden]),
+            reports,
+        )
+        .add(
+            Operation::delete("/v1/reports/{report}", "closeReport", "Close a report")
+                .segment::<wire::schema::Rev>("report", "The number of the report.")
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
+            close_report,
+        )
+        .add(
+            Operation::read("/v1/rooms/{room}/reports", "listRoomReports", "List a room's reports")
+                .description(
+                    "For owners and moderators. It leaves out the reporters, and reports of the caller's own messages.",
+                )
+                .list::<wire::RoomReportList>(),
+            room_reports,
+        )
+        .add(
+            Operation::delete(
+                "/v1/rooms/{room}/reports/{report}",
+                "dismissReport",
+                "Take a report off a room's list",
+            )
+            .description("For owners and moderators. The report stays open for the admins.")
+            .segment::<wire::schema::Rev>("report", "The number of the report.")
+            .errors(&[Code::Conflict])
+            .no_content(),
+            dismiss_report,
+        )
+}
+
+async fn report(call: Call) -> Result<Response, Problem> {
+    let wire::NewReport { reason } = call.json()?;
+    fields::reason(&reason).map_err(Problem::refused)?;
+    let intent = call.write_intent()?;
+    let (room, seq) = (call.name("room")?, call.seq("seq")?);
+    let committed = call.write(intent, ReportMessage { room, seq, reason }).await?;
+    Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
+}
+
+async fn reports(call: Call) -> Result<Response, Problem> {
+    list(&call, None).await
+}
+
+async fn room_reports(call: Call) -> Result<Response, Problem> {
+    list(&call, Some(call.name("room")?)).await
+}
+
+async fn list(call: &Call, room: Option<String>) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, REPORTS)?;
+    let after = after.map(|rev| cursor::number(&rev).map(Revision)).transpose()?;
+    let (intent, page) = (call.read_intent(&params)?, ListReports { after, limit });
+    let read = match room {
+        Some(room) => call.read(intent, ListRoomReports::new(room, page)).await?,
+        None => call.read(intent, page).await?,
+    };
+    let ListPage { items, next } = read.answer;
+    let next_cursor = next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string()));
+    let list = Object::default()
+        .list("reports", items.into_iter().map(render))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, call, &params, next_cursor.as_deref()))
+}
+
+pub(crate) fn render(report: Report) -> Object {
+    Object::default()
+        .field("report", &report.report.0)
+        .field("room", &report.room)
+        .field("seq", &report.seq.0)
+        .optional("by", Some(report.by).filter(|by| !by.is_empty()))
+        .field("reason", &report.reason)
+        .field("at", &format_ms(report.at_ms))
+        .object("message", report.message.map(message::message))
+        .object("copy", report.copy.map(message::message))
+        .optional("dismissed", report.is_dismissed.then_some(true))
+}
+
+async fn close_report(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let report = Revision(call.seq("report")?.0);
+    let committed = call.write(intent, CloseReport { report }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn dismiss_report(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let command = DismissReport::new(call.name("room")?, Revision(call.seq("report")?.0));
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

@@ -1,0 +1,216 @@
+//! Erasing a user: the account is deleted together with all that the user made, and the name is removed everywhere.
+//!
+//! 1. [`EraseUser`] locks the user out, and the user leaves all rooms ([`crate::accounts::cleanup`]).
+//! 2. A scan finds the user's traces (`scan`) and removes them (`traces`). Messages have no index by sender, because
+//!    that would make every send dearer. So one scan reads the whole store, for all users who are waiting for it.
+//! 3. The account is deleted. Until then nobody can take its names.
+//!
+//! The record of an erasure stays. It holds only the user's id and numbers.
+
+mod scan;
+mod traces;
+
+use bincode::{Decode, Encode};
+
+pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
+use crate::accounts::{cleanup, deletion, users};
+use crate::bus::eviction;
+use crate::chat::files;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::ERASURE;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::UserId;
+use crate::moderation::refusal::ModerationRefusal;
+use crate::names;
+
+/// The name that replaces that of an erased user.
+pub const ERASED_NAME: &str = "(erased)";
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct ErasureRow {
+    /// The user's current and former names. The list is emptied at the end.
+    names: Vec<String>,
+    by: UserId,
+    at_ms: u64,
+    done_at_ms: Option<u64>,
+    counts: ErasedCounts,
+}
+
+/// What an erasure has removed so far.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct ErasedCounts {
+    pub messages: u64,
+    pub reactions: u64,
+    pub files: u64,
+    pub rooms: u64,
+}
+
+/// Marks an erasure that waits for the next scan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct PendingErasureRow {}
+
+/// Starts erasing a user. Does nothing if that erasure is running. Admins only.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct EraseUser {
+    pub user: String,
+    /// The user's id. With it, the account may already be deleted.
+    pub id: Option<UserId>,
+}
+
+impl EraseUser {
+    pub fn new(user: String, id: Option<UserId>) -> Self {
+        Self { user, id }
+    }
+}
+
+impl Rules for EraseUser {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: ERASURE,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::Erase.into());
+        }
+        let named = context.read().user_named(&self.user)?.map(|user| user.id);
+        let user = self.id.or(named).ok_or_else(|| Refusal::NoUser {
+            user: self.user.clone(),
+        })?;
+        let account = context.read().row(at::User { user })?;
+        let was_deleted = account.is_none() && user != UserId::ROOT && user < context.system.next_user;
+        if named != Some(user) && !was_deleted {
+            return Err(ModerationRefusal::NoUserWithId {
+                user: self.user,
+                id: user,
+            }
+            .into());
+        }
+        context.check_conditions(account.as_ref().map(|row| row.rev))?;
+        let before = context.read().row(at::Erasure { user })?;
+        if before.as_ref().is_some_and(|row| row.done_at_ms.is_none()) {
+            return Ok(Applied::new(Changed));
+        }
+        let row = ErasureRow {
+            names: match &account {
+                Some(account) => users::all_names(context, user, account)?,
+                None => vec![self.user],
+            },
+            by: context.caller.id,
+            at_ms: context.wall_ms,
+            done_at_ms: None,
+            counts: before.map(|row| row.counts).unwrap_or_default(),
+        };
+        context.put(at::Erasure { user }, &row);
+        context.touch(Touched::User { user });
+        match account {
+            None => context.put_invisible(at::PendingErasure { user }, &PendingErasureRow {}),
+            Some(mut account) => {
+                users::check_not_last_admin(context, &account)?;
+                files::change_avatar(context, account.avatar.0.take().as_deref(), None)?;
+                (account.email, account.attributes, account.password_hash) = (None, None, None);
+                ERASED_NAME.clone_into(&mut account.display_name);
+                deletion::lock_out(context, user, account)?;
+                cleanup::after_deletion(context, user, cleanup::ROOMS_PER_STEP_MAX)?;
+            }
+        }
+        eviction::begin(context, user)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Queues a user who has left all rooms for the next scan, if the user is being erased. Returns whether that is so.
+pub(super) fn enqueue_if_requested<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    let is_requested = context.read().row(at::Erasure { user })?.is_some();
+    if is_requested {
+        context.put_invisible(at::PendingErasure { user }, &PendingErasureRow {});
+    }
+    Ok(is_requested)
+}
+
+/// Deletes the account of a user whose traces are gone, and marks the erasure as done.
+fn finish<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Stop> {
+    context.next_revision();
+    if let Some(account) = context.read().row(at::User { user })? {
+        deletion::remove_account(context, user, &account)?;
+    }
+    let mut row = context.read().require(at::Erasure { user })?;
+    (row.names, row.done_at_ms) = (Vec::new(), Some(context.wall_ms));
+    context.put(at::Erasure { user }, &row);
+    context.touch(Touched::User { user });
+    Ok(())
+}
+
+/// Lists the running and the finished erasures, ordered by user id. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ListErasures {
+    pub after: Option<UserId>,
+    pub limit: u32,
+}
+
+impl ListErasures {
+    pub fn new(after: Option<UserId>, limit: u32) -> Self {
+        Self { after, limit }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Erasure {
+    pub id: UserId,
+    /// The user's name, until the erasure is done.
+    pub user: Option<String>,
+    /// The admin's name. `None` if the admin was deleted.
+    pub by: Option<String>,
+    pub at_ms: u64,
+    pub done_at_ms: Option<u64>,
+    pub counts: ErasedCounts,
+}
+
+impl TypedQuery for ListErasures {
+    type Answer = ListPage<Erasure, UserId>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        if !who.is_admin() {
+            return Err(PrivilegedAction::Erase.into());
+        }
+        let after = self.after.map(|user| at::Erasure { user }.encode(read.space));
+        let erasure = |key: &[u8], value: &[u8]| {
+            let row = ErasureRow::from_bytes(value)?;
+            Ok::<_, Fatal>(Some(Erasure {
+                id: at::Erasure::decode(key)?.user,
+                user: row.names.into_iter().next(),
+                by: read.name_of(row.by)?,
+                at_ms: row.at_ms,
+                done_at_ms: row.done_at_ms,
+                counts: row.counts,
+            }))
+        };
+        let group = KeyGroup::all::<at::Erasure>();
+        Ok(list(read, group, after, self.limit, erasure, |last| last.id)?)
+    }
+}

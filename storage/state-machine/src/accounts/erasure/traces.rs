@@ -1,0 +1,335 @@
+//! The rows that an erased user made or that hold the user's name, and what happens to each of them.
+//!
+//! A new row that stores a name, or text of a user, needs its place in all three functions here.
+
+use blake2::{Blake2b256, Digest};
+
+use super::{ERASED_NAME, ErasedCounts, ErasureRow};
+use crate::bus::consumers::{self, Queue, QueueRow};
+use crate::bus::incoming::IncomingRow;
+use crate::chat::files::{self, FileRow};
+use crate::chat::history::visit_messages;
+use crate::chat::invitations::{self, InvitationRow};
+use crate::chat::mentions::{self, MessageLocation};
+use crate::chat::messages::KIND_DEFAULT;
+use crate::chat::pins::PinRow;
+use crate::chat::{edits, reactions, rooms};
+use crate::engine::apply::{Context, dedup};
+use crate::engine::keys::{Key, KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{
+    ClientIdRow, DedupRow, FeedRow, LockRow, MessageRow, MessageRowRef, RoomRow, Row, StoredResult,
+};
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::feeds::private_events::{PrivateEvent, PrivateEventRow};
+use crate::ids::{RoomId, Seq, UserId};
+use crate::moderation::bans::BanRow;
+use crate::moderation::bulk_redactions::PurgeRow;
+use crate::moderation::reports::{self, ReportRow};
+
+/// A room with more messages than this is never deleted, because each of them would have to be read in one step.
+const DELETED_ROOM_MESSAGES_MAX: u64 = 1000;
+
+/// The users whom a scan erases.
+pub(super) struct Targets {
+    users: Vec<(UserId, ErasureRow)>,
+    /// Their names, except those that another user has taken since.
+    names: Vec<(String, UserId)>,
+}
+
+impl Targets {
+    pub(super) fn read<V: View + ?Sized>(read: &Reader<'_, V>, ids: &[UserId]) -> Result<Self, Fatal> {
+        let (mut users, mut names) = (Vec::new(), Vec::new());
+        for &user in ids {
+            let row = read.require(at::Erasure { user })?;
+            for name in row
+                .names
+                .iter()
+                .filter(|name| *name != ERASED_NAME && *name != crate::names::ROOT)
+            {
+                if read.row(at::UserName { name })?.is_none_or(|owner| owner.user == user) {
+                    names.push((name.clone(), user));
+                }
+            }
+            users.push((user, row));
+        }
+        Ok(Self { users, names })
+    }
+
+    pub(super) fn store_counts<V: View>(&self, context: &mut Context<'_, V>) {
+        for (user, row) in &self.users {
+            context.put_invisible(at::Erasure { user: *user }, row);
+        }
+    }
+
+    fn has(&self, user: UserId) -> bool {
+        self.users.iter().any(|(id, _)| *id == user)
+    }
+
+    fn named(&self, name: &str) -> Option<UserId> {
+        self.names.iter().find(|(own, _)| own == name).map(|(_, id)| *id)
+    }
+
+    fn has_name(&self, name: &str) -> bool {
+        self.named(name).is_some()
+    }
+
+    /// Returns whether an encoded value holds one of the names. A name is encoded as its length and its bytes.
+    fn occur_in(&self, value: &[u8]) -> bool {
+        self.names.iter().any(|(name, _)| {
+            let is_name = |window: &[u8]| usize::from(window[0]) == name.len() && &window[1..] == name.as_bytes();
+            value.windows(name.len() + 1).any(is_name)
+        })
+    }
+
+    fn count(&mut self, user: UserId, counter: impl Fn(&mut ErasedCounts) -> &mut u64) {
+        for (_, row) in self.users.iter_mut().filter(|(id, _)| *id == user) {
+            *counter(&mut row.counts) += 1;
+        }
+    }
+}
+
+/// Returns the groups of rows to scan. Their order is part of the stored position. Removing a reaction writes an event
+/// with the user's name, so reactions come before events.
+pub(super) fn groups() -> [KeyGroup; 16] {
+    [
+        KeyGroup::all::<at::Invitation>(),
+        KeyGroup::all::<at::Incoming>(),
+        KeyGroup::all::<at::Queue>(),
+        KeyGroup::all::<at::Room>(),
+        KeyGroup::all::<at::Message>(),
+        KeyGroup::all::<at::Reacted>(),
+        KeyGroup::all::<at::File>(),
+        KeyGroup::all::<at::Feed>(),
+        KeyGroup::all::<at::Report>(),
+        KeyGroup::all::<at::Pin>(),
+        KeyGroup::all::<at::Ban>(),
+        KeyGroup::all::<at::Purge>(),
+        KeyGroup::all::<at::Lock>(),
+        KeyGroup::all::<at::Own>(),
+        KeyGroup::all::<at::Dedup>(),
+        KeyGroup::all::<at::Audit>(),
+    ]
+}
+
+/// Returns whether a row needs a change.
+pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<bool, Fatal> {
+    Ok(match key {
+        Key::Invitation(_) => targets.has_name(&InvitationRow::from_bytes(value)?.by),
+        Key::Incoming(_) => targets.has(IncomingRow::from_bytes(value)?.sender),
+        // A hook for all rooms belongs to the operator's own services. It is only paused.
+        Key::Queue(_) => {
+            let row = QueueRow::from_bytes(value)?;
+            row.filter.room.is_some() && row.hook.is_some_and(|hook| targets.has(hook.maker))
+        }
+        Key::Room(_) => targets.has(RoomRow::from_bytes(value)?.created_by),
+        Key::Message(_) => {
+            let row = MessageRowRef::from_bytes(value)?;
+            let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
+            let mentions_target = |names: &str| names.split(' ').any(|name| targets.has_name(name));
+            (targets.has(row.sender) && !is_erased) || row.mentions.0.is_some_and(mentions_target)
+        }
+        Key::Reacted(key) => targets.has(key.user),
+        Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
+        Key::Feed(_) => names_in(&mut FeedRow::from_bytes(value)?.body).any(|name| targets.has_name(name)),
+        Key::Report(_) => {
+            let row = ReportRow::from_bytes(value)?;
+            row.by_id
+                .0
+                .map_or_else(|| targets.has_name(&row.by), |id| targets.has(id))
+        }
+        Key::Pin(_) => targets.has_name(&PinRow::from_bytes(value)?.by),
+        Key::Ban(_) => targets.has_name(&BanRow::from_bytes(value)?.by),
+        Key::Purge(_) => targets.has_name(&PurgeRow::from_bytes(value)?.by),
+        Key::Lock(_) => LockRow::from_bytes(value)?
+            .broken
+            .0
+            .is_some_and(|broken| targets.has_name(&broken.info.by)),
+        Key::Own(_) => {
+            matches!(PrivateEventRow::from_bytes(value)?.what, PrivateEvent::Blocked { user, .. } if targets.has_name(&user))
+        }
+        // Of the records of others, only refusals hold names. A repeated request is then decided again.
+        Key::Dedup(key) => {
+            let is_refusal = matches!(DedupRow::from_bytes(value)?.decided, StoredResult::RefusedFor(_));
+            targets.has(key.caller) || (is_refusal && targets.occur_in(value))
+        }
+        Key::Audit(_) => targets.occur_in(value),
+        _ => false,
+    })
+}
+
+/// Changes or deletes a row for which [`is_trace`] holds.
+pub(super) fn remove<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    key: Key<'_>,
+    value: &[u8],
+) -> Result<(), Stop> {
+    let erase = |name: &mut String| ERASED_NAME.clone_into(name);
+    match key {
+        Key::Invitation(at::Invitation { room, user }) => {
+            let name = context.read().room(room)?.name;
+            invitations::delete(context, (room, &name), user)?;
+        }
+        Key::Incoming(key) => {
+            context.delete(key);
+            context.touch(Touched::Queues);
+        }
+        Key::Queue(key) => consumers::delete(context, &Queue::hook(key.name.to_owned()), &decode(value)?)?,
+        Key::Room(at::Room { room }) => erase_in_room(context, targets, room, decode(value)?)?,
+        Key::Message(at::Message { room, seq }) => erase_in_message(context, targets, room, seq, decode(value)?)?,
+        Key::Reacted(key) => {
+            for reaction in reactions::keys_of(&context.read(), key)? {
+                context.next_revision();
+                reactions::set(context, key, reaction, false)?;
+                targets.count(key.user, |counts| &mut counts.reactions);
+            }
+        }
+        Key::File(_) => {
+            let row: FileRow = decode(value)?;
+            files::remove_now(context, &row)?;
+            targets.count(row.sender, |counts| &mut counts.files);
+        }
+        Key::Feed(key) => rewrite(context, key, value, |row| {
+            names_in(&mut row.body)
+                .filter(|name| targets.has_name(name))
+                .for_each(erase);
+        })?,
+        Key::Report(at::Report { rev }) => reports::delete(context, decode::<ReportRow>(value)?.room, rev),
+        Key::Pin(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Ban(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Purge(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Lock(key) => rewrite(context, key, value, |row| {
+            row.broken.0.iter_mut().for_each(|broken| erase(&mut broken.info.by));
+        })?,
+        Key::Own(key) => rewrite(context, key, value, |row| {
+            if let PrivateEvent::Blocked { user, .. } = &mut row.what {
+                erase(user);
+            }
+        })?,
+        Key::Dedup(key) => dedup::forget(context, key, &decode(value)?),
+        Key::Audit(key) => context.delete_invisible(key),
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Deletes a room that the user created, if nobody else has written in it and it is direct or has no members. Otherwise
+/// removes the creator's name.
+fn erase_in_room<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    room: RoomId,
+    mut row: RoomRow,
+) -> Result<(), Stop> {
+    let tail = context.read().tail(room)?;
+    let messages = tail.last_seq.0 + 1 - tail.first_seq.0;
+    let mut is_deleted = (row.kind == RoomKind::Direct || tail.members == 0) && messages <= DELETED_ROOM_MESSAGES_MAX;
+    if is_deleted {
+        visit_messages(
+            &*context.state,
+            context.space,
+            room,
+            tail.first_seq,
+            messages as usize,
+            &mut |_, message| {
+                is_deleted &= targets.has(message.sender);
+                Ok(())
+            },
+        )?;
+    }
+    if is_deleted {
+        targets.count(row.created_by, |counts| &mut counts.rooms);
+        return rooms::remove(context, room, &row.name);
+    }
+    ERASED_NAME.clone_into(&mut row.created_by_name);
+    context.put_invisible(at::Room { room }, &row);
+    Ok(())
+}
+
+/// Redacts a message of the user, or removes the user from the mentions of somebody else's message.
+fn erase_in_message<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    room: RoomId,
+    seq: Seq,
+    mut row: MessageRow,
+) -> Result<(), Fatal> {
+    let sender = row.sender;
+    if !targets.has(sender) {
+        let names = row.mentions.0.take().unwrap_or_default();
+        let kept: Vec<&str> = names.split(' ').filter(|name| !targets.has_name(name)).collect();
+        row.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
+        edits::store_amended(context, room, seq, &row)?;
+        for user in names.split(' ').filter_map(|name| targets.named(name)) {
+            mentions::delete(
+                context,
+                MessageLocation {
+                    room,
+                    thread: row.thread.0,
+                    seq,
+                },
+                user,
+            );
+        }
+        return Ok(());
+    }
+    if let Some(client_id) = &mut row.client_id {
+        context.delete(at::ClientId {
+            room,
+            sender,
+            client_id,
+        });
+        *client_id = hex::encode(&Blake2b256::digest(&*client_id)[..16]);
+        context.put(
+            at::ClientId {
+                room,
+                sender,
+                client_id,
+            },
+            &ClientIdRow { seq },
+        );
+    }
+    ERASED_NAME.clone_into(&mut row.sender_name);
+    KIND_DEFAULT.clone_into(&mut row.kind);
+    targets.count(sender, |counts| &mut counts.messages);
+    edits::store_redacted(context, room, seq, row)
+}
+
+/// Returns the names of users in an event.
+fn names_in(body: &mut EventBody) -> impl Iterator<Item = &mut String> {
+    let names = match body {
+        EventBody::Member { user, .. } | EventBody::Reaction { user, .. } | EventBody::Banned { user, .. } => {
+            [Some(user), None]
+        }
+        EventBody::Renamed { user, from, .. } => [Some(user), Some(from)],
+        EventBody::Messages { .. }
+        | EventBody::Room
+        | EventBody::RoomDeleted
+        | EventBody::Edited { .. }
+        | EventBody::Redacted { .. }
+        | EventBody::Pin { .. } => [None, None],
+    };
+    names.into_iter().flatten()
+}
+
+/// Changes a row without an event.
+fn rewrite<'k, K: RowKey<'k>, V: View>(
+    context: &mut Context<'_, V>,
+    key: K,
+    value: &[u8],
+    change: impl FnOnce(&mut K::Row),
+) -> Result<(), Fatal> {
+    let mut row = decode(value)?;
+    change(&mut row);
+    context.put_invisible(key, &row);
+    Ok(())
+}
+
+fn decode<R: Row>(value: &[u8]) -> Result<R, Fatal> {
+    Ok(R::from_bytes(value)?)
+}

@@ -1,0 +1,187 @@
+//! Deleting a file that messages may still refer to.
+//!
+//! The file and its content go at once. Each message holds a copy of the file's name and digest, so the rooms that refer
+//! to the file are then searched, newest message first. The first step is usually the only one. The leader proposes the
+//! others ([`crate::accounts::cleanup`]).
+
+use bincode::{Decode, Encode};
+
+use super::{File, FileId, FileRow, access, pack, references, unpack};
+use crate::chat::contents::{self, Content, Digest};
+use crate::chat::edits;
+use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MessageRow, MessageRowRef, Row};
+use crate::engine::version::ERASURE;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, Seq};
+use crate::moderation::refusal::ModerationRefusal;
+
+/// The number of messages that one step reads. Each may have 80 KiB.
+const MESSAGES_PER_STEP_MAX: usize = 200;
+
+/// The room that is being searched, and the seq before which the search continues.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct RemovedFileRow(Option<(RoomId, Seq)>);
+
+impl File {
+    /// Returns whether this is what a message keeps of a deleted file: only its id.
+    pub fn is_removed(&self) -> bool {
+        self.media_type.is_empty()
+    }
+
+    fn removed(id: FileId) -> Self {
+        Self {
+            id,
+            content: Content {
+                digest: Digest([0; 32]),
+                bytes: 0,
+            },
+            media_type: String::new(),
+            name: None,
+            pixels: None,
+        }
+    }
+}
+
+/// Deletes a file. For the user who uploaded it, and for admins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct DeleteFile {
+    pub file: FileId,
+}
+
+impl DeleteFile {
+    pub fn new(file: FileId) -> Self {
+        Self { file }
+    }
+}
+
+impl Rules for DeleteFile {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: ERASURE,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let (read, who, file) = (context.read(), &context.caller, self.file);
+        let row = read.row(at::File { file })?.ok_or(Refusal::NoFile { file })?;
+        if row.sender != who.id && !who.is_admin() {
+            return Err(match access::may_read_as_user(&read, who, &row)? {
+                true => ModerationRefusal::FileOfAnother.into(),
+                false => Refusal::FileForbidden { file }.into(),
+            });
+        }
+        context.check_conditions(None)?;
+        remove_now(context, &row)?;
+        step(context, file, RemovedFileRow::default())?;
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Deletes a file whatever refers to it, and leaves the messages to later steps.
+pub(crate) fn remove_now<V: View>(context: &mut Context<'_, V>, row: &FileRow) -> Result<(), Fatal> {
+    let (file, user) = (row.file.id, row.sender);
+    delete_rows(context, row)?;
+    context.touch(Touched::Files);
+    if row.rooms > 0 {
+        context.put_invisible(at::RemovedFile { file }, &RemovedFileRow::default());
+    }
+    let sender = context.read().row(at::User { user })?;
+    if let Some(mut sender) = sender.filter(|sender| sender.avatar.0 == Some(file.to_string())) {
+        (sender.avatar.0, sender.rev) = (None, context.rev);
+        context.put(at::User { user }, &sender);
+        context.touch(Touched::User { user });
+    }
+    Ok(())
+}
+
+/// Deletes a file's own rows, and gives its size back to its sender's quota.
+pub(super) fn delete_rows<V: View>(context: &mut Context<'_, V>, row: &FileRow) -> Result<(), Fatal> {
+    let file = row.file.id;
+    context.delete(at::File { file });
+    if let Some(goes_ms) = row.remove_at_ms {
+        context.delete(at::Unnamed { goes_ms, file });
+    }
+    let key = at::Usage { user: row.sender };
+    // The sender may have been deleted.
+    if let Some(mut usage) = context.read().row(key)? {
+        usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
+        usage.files -= 1;
+        match usage.files {
+            0 => context.delete(key),
+            _ => context.put(key, &usage),
+        }
+    }
+    contents::release(context, row.file.content.digest)
+}
+
+/// Does the next step for a deleted file, if one is left.
+pub(crate) fn continue_removal<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
+    match context.read().first(&KeyGroup::all::<at::RemovedFile>())? {
+        Some((key, value)) => step(context, at::RemovedFile::decode(&key)?.file, Row::from_bytes(&value)?),
+        None => Ok(()),
+    }
+}
+
+fn step<V: View>(
+    context: &mut Context<'_, V>,
+    file: FileId,
+    RemovedFileRow(cursor): RemovedFileRow,
+) -> Result<(), Fatal> {
+    let rooms = KeyGroup::of::<at::FileRoom>(file);
+    let mut next = None;
+    if let Some((key, _)) = context.read().first(&rooms)? {
+        let room = at::FileRoom::decode(&key)?.room;
+        let before = cursor
+            .filter(|(searched, _)| *searched == room)
+            .map_or(Seq(u64::MAX), |(_, seq)| seq);
+        next = search_room(context, file, room, before)?.map(|seq| (room, seq));
+    }
+    match context.read().first(&rooms)? {
+        Some(_) => context.put_invisible(at::RemovedFile { file }, &RemovedFileRow(next)),
+        None => context.delete_invisible(at::RemovedFile { file }),
+    }
+    Ok(())
+}
+
+/// Marks the file as removed in a bounded number of messages before the seq `before`. Returns the last seq it read.
+fn search_room<V: View>(
+    context: &mut Context<'_, V>,
+    file: FileId,
+    room: RoomId,
+    before: Seq,
+) -> Result<Option<Seq>, Fatal> {
+    let key_of = |seq| at::Message { room, seq }.encode(context.space);
+    let rows = context
+        .state
+        .scan(&key_of(Seq(0)), &key_of(before), true, MESSAGES_PER_STEP_MAX)?;
+    if rows.is_empty() {
+        // The room was deleted.
+        references::release_from_room(context, room, file)?;
+        context.touch(Touched::Files);
+    }
+    let mut last = None;
+    for (key, value) in &rows {
+        let seq = *last.insert(at::Message::decode(key)?.seq);
+        let mut files = unpack(MessageRowRef::from_bytes(value)?.files.0)?;
+        let Some(found) = files.iter_mut().find(|found| found.id == file && !found.is_removed()) else {
+            continue;
+        };
+        let removed = std::mem::replace(found, File::removed(file));
+        let mut row = MessageRow::from_bytes(value)?;
+        row.files.0 = pack(&files);
+        edits::store_amended(context, room, seq, &row)?;
+        references::remove_references(context, room, &pack(&[removed]))?;
+    }
+    Ok(last)
+}

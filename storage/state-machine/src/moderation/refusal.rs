@@ -1,0 +1,85 @@
+//! The refusals of suspensions, posting rules, checks and erasures.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Cause, Code, Stop};
+use crate::entity::Senders;
+use crate::ids::UserId;
+
+/// A part of [`Refusal`]. It is stored, so tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum ModerationRefusal {
+    Suspended { reason: String, left_s: Option<u64> },
+    NotSuspended { user: String },
+    SuspendedAdmin,
+    SuspensionEndsInPast,
+    ReadOnly { senders: Senders },
+    SlowMode { wait_s: u64 },
+    PostingInDirectRoom,
+    NoCheck { check: String },
+    TooManyChecks { checks_max: u64 },
+    NoUserWithId { user: String, id: UserId },
+    FileOfAnother,
+    ReservedName,
+    LookAlikeName,
+}
+
+impl ModerationRefusal {
+    pub(crate) fn code(&self) -> Code {
+        match self {
+            Self::Suspended { .. } | Self::ReadOnly { .. } | Self::FileOfAnother => Code::Forbidden,
+            Self::NotSuspended { .. } | Self::NoCheck { .. } | Self::NoUserWithId { .. } => Code::NotFound,
+            Self::SuspendedAdmin | Self::PostingInDirectRoom | Self::TooManyChecks { .. } => Code::Conflict,
+            Self::SuspensionEndsInPast | Self::ReservedName | Self::LookAlikeName => Code::Invalid,
+            Self::SlowMode { .. } => Code::RateLimited,
+        }
+    }
+
+    pub(crate) fn cause(&self) -> Option<Cause> {
+        match self {
+            Self::Suspended { .. } => Some(Cause::Suspended),
+            Self::ReadOnly { .. } => Some(Cause::ReadOnly),
+            Self::SlowMode { .. } => Some(Cause::SlowMode),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        match self {
+            Self::Suspended { reason, left_s } => {
+                let period = match left_s.map(|left| left.div_ceil(60).max(1)) {
+                    None => String::new(),
+                    Some(minutes @ ..120) => format!(" for another {minutes} min"),
+                    Some(minutes @ ..2880) => format!(" for another {} hours", minutes.div_ceil(60)),
+                    Some(minutes) => format!(" for another {} days", minutes.div_ceil(1440)),
+                };
+                format!("the account is suspended{period}: {reason}")
+            }
+            Self::NotSuspended { user } => format!("\"{user}\" is not suspended"),
+            Self::SuspendedAdmin => {
+                "an admin cannot be suspended: first change the role, or lift the suspension".to_owned()
+            }
+            Self::SuspensionEndsInPast => "until: the end of a suspension must be in the future".to_owned(),
+            Self::ReadOnly {
+                senders: Senders::Moderators,
+            } => "only owners and moderators may write in this room".to_owned(),
+            Self::ReadOnly { .. } => "only members may write in this room".to_owned(),
+            Self::SlowMode { wait_s } => format!("the room is in slow mode: send again in {wait_s} s"),
+            Self::PostingInDirectRoom => "a direct room cannot be read-only or in slow mode".to_owned(),
+            Self::NoCheck { check } => format!("there is no check \"{check}\""),
+            Self::TooManyChecks { checks_max } => format!("the store has reached the limit of {checks_max} checks"),
+            Self::NoUserWithId { user, id } => format!("no user \"{user}\" has or had the id {id}"),
+            Self::FileOfAnother => "only the user who uploaded a file, admins and root may delete it".to_owned(),
+            Self::ReservedName => "this name is reserved for the staff: choose another".to_owned(),
+            Self::LookAlikeName => "this name looks like that of another user: choose another".to_owned(),
+        }
+    }
+}
+
+impl From<ModerationRefusal> for Stop {
+    fn from(refusal: ModerationRefusal) -> Self {
+        Stop::Refused(Refusal::Moderation(refusal))
+    }
+}
