@@ -223,8 +223,10 @@ fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
 const COMMON_ERRORS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
 
 /// The errors that any route can return if it needs a concurrency permit and access to the replicated state.
-const ADMISSION_ERRORS: [Kind; 6] = [
+const ADMISSION_ERRORS: [Kind; 7] = [
     Kind::Refused(Code::Unauthenticated),
+    // A suspended user gets this on every route.
+    Kind::Refused(Code::Forbidden),
     Kind::Refused(Code::RateLimited),
     Kind::Overloaded,
     Kind::NoLeader,
