@@ -52,13 +52,21 @@ impl TypedQuery for GetFile {
         };
         let who = other.as_ref().unwrap_or(who);
         if !may_read(read, who, &row)? {
-            return Err(Refusal::FileForbidden { file }.into());
+            return Err(unreadable(who, file));
         }
         Ok(ReadableFile {
             file: row.file,
             reader: who.id,
             link_key: row.link_key,
         })
+    }
+}
+
+/// Returns the refusal for a file that the caller may not read. A guest does not learn that it exists.
+pub(super) fn unreadable(who: &AuthenticatedCaller, file: FileId) -> Stop {
+    match who.is_guest {
+        true => Refusal::NoFile { file }.into(),
+        false => Refusal::FileForbidden { file }.into(),
     }
 }
 

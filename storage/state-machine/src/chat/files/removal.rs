@@ -1,16 +1,18 @@
 //! Deleting a file that messages may still refer to.
 //!
 //! The file and its content go at once. Each message holds a copy of the file's name and digest, so the rooms that refer
-//! to the file are then searched, newest message first. The first step is usually the only one. The leader proposes the
+//! to the file are then searched, backwards from the last message that named it. The first step is usually the only one. The leader proposes the
 //! others ([`crate::accounts::cleanup`]).
 
 use bincode::{Decode, Encode};
 
-use super::{File, FileId, FileRow, access, pack, references, unpack};
+use super::{File, FileId, FileRoomRow, FileRow, access, pack, references, unpack};
+use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRow, MessageRowRef, Row};
@@ -78,14 +80,36 @@ impl Rules for DeleteFile {
         if row.sender != who.id && !who.is_admin() {
             return Err(match access::may_read_as_user(&read, who, &row)? {
                 true => ModerationRefusal::FileOfAnother.into(),
-                false => Refusal::FileForbidden { file }.into(),
+                false => access::unreadable(who, file),
             });
         }
+        check_not_blocked(&read, who, file)?;
         context.check_conditions(None)?;
         remove_now(context, &row)?;
         step(context, file, RemovedFileRow::default())?;
         Ok(Applied::new(Deleted))
     }
+}
+
+/// Refuses a caller whom the other member of a direct room with this file has blocked.
+fn check_not_blocked<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    file: FileId,
+) -> Result<(), Stop> {
+    let range = KeyGroup::of::<at::FileRoom>(file).range(read.space);
+    for (key, _) in read
+        .view
+        .scan(&range.start, &range.end, false, references::FILE_ROOMS_MAX as usize)?
+    {
+        let room = at::FileRoom::decode(&key)?.room;
+        if let Some(row) = read.row(at::Room { room })?
+            && read.member(room, who.id, &who.name)?.is_some()
+        {
+            blocks::check_direct(read, who, &read.require(at::RoomName { name: &row.name })?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Deletes a file whatever refers to it, and leaves the messages to later steps.
@@ -140,11 +164,15 @@ fn step<V: View>(
 ) -> Result<(), Fatal> {
     let rooms = KeyGroup::of::<at::FileRoom>(file);
     let mut next = None;
-    if let Some((key, _)) = context.read().first(&rooms)? {
+    if let Some((key, value)) = context.read().first(&rooms)? {
+        let end = FileRoomRow::from_bytes(&value)?
+            .last_seq
+            .0
+            .map_or(Seq(u64::MAX), |last| Seq(last.0 + 1));
         let room = at::FileRoom::decode(&key)?.room;
         let before = cursor
             .filter(|(searched, _)| *searched == room)
-            .map_or(Seq(u64::MAX), |(_, seq)| seq);
+            .map_or(end, |(_, seq)| seq);
         next = search_room(context, file, room, before)?.map(|seq| (room, seq));
     }
     match context.read().first(&rooms)? {
@@ -166,7 +194,7 @@ fn search_room<V: View>(
         .state
         .scan(&key_of(Seq(0)), &key_of(before), true, MESSAGES_PER_STEP_MAX)?;
     if rows.is_empty() {
-        // The room was deleted.
+        // The room was deleted. In any other room, the last message that names the file has released the reference.
         references::release_from_room(context, room, file)?;
         context.touch(Touched::Files);
     }
@@ -180,7 +208,7 @@ fn search_room<V: View>(
         let removed = std::mem::replace(found, File::removed(file));
         let mut row = MessageRow::from_bytes(value)?;
         row.files.0 = pack(&files);
-        edits::store_amended(context, room, seq, &row)?;
+        edits::store_amended(context, room, seq, row)?;
         references::remove_references(context, room, &pack(&[removed]))?;
     }
     Ok(last)
