@@ -451,9 +451,11 @@ var QuorateError = class extends Error {
   retryable;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   outcome;
-  /** Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+  /** Tells apart errors with the same code: `quota`, `slow_mode`, `suspended`, `read_only` or `check`. */
   cause;
-  constructor(problem) {
+  /** For `quota` and `slow_mode`, how long to wait before the request can succeed. */
+  retryAfterMs;
+  constructor(problem, retryAfterMs) {
     super(problem.detail === "" ? problem.title : problem.detail);
     this.code = problem.code ?? "unreachable";
     this.status = problem.status ?? 0;
@@ -462,13 +464,14 @@ var QuorateError = class extends Error {
     this.retryable = problem.retryable ?? true;
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
     this.cause = problem.cause ?? void 0;
+    this.retryAfterMs = retryAfterMs;
   }
 };
 function hasCode(error, code) {
   return error instanceof QuorateError && error.code === code;
 }
 function isRefusal(error) {
-  return error instanceof QuorateError && !error.retryable;
+  return error instanceof QuorateError && (!error.retryable || error.cause !== void 0);
 }
 
 // ../sdk/typescript/src/client/nodes.ts
@@ -651,7 +654,7 @@ var Feed = class {
   }
   /**
    * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
-   * signed out.
+   * signed out or suspended.
    */
   async run(signal) {
     const reconnect = () => {
@@ -791,6 +794,13 @@ var People = class {
     }
     this.#changed();
   }
+  /** Drops a user's profile, so that its next use loads it again. */
+  forget(id) {
+    if (this.#profiles.get(id)?.user) {
+      this.#profiles.delete(id);
+      this.#changed();
+    }
+  }
   /** Forgets which users were not found. The policy may have hidden them until they shared a room with the user. */
   forgetMissing() {
     const missing = [...this.#profiles.values()].filter(({ user, isStale }) => user === void 0 && !isStale);
@@ -843,6 +853,83 @@ var People = class {
     this.#changed();
   }
 };
+
+// ../sdk/typescript/src/client/paginate.ts
+async function* paginate(read, entriesOf) {
+  let cursor;
+  do {
+    const page = await read({ cursor, limit: 500 });
+    yield* entriesOf(page);
+    cursor = page.next_cursor;
+  } while (cursor !== void 0);
+}
+
+// ../sdk/typescript/src/client/admin.ts
+var Admin = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  policy(options = {}) {
+    return this.#quorate.get("/v1/policy", options);
+  }
+  /** Changes the given values and keeps the others. */
+  updatePolicy(change, options = {}) {
+    return this.#quorate.patch("/v1/policy", { ...options, body: change });
+  }
+  async setGuest(user, guest, options = {}) {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
+  }
+  /** Pauses all that acts in the user's name. */
+  async suspend(user, { reason: reason2, until }, options = {}) {
+    const body = { reason: reason2, until: until instanceof Date ? until.toISOString() : until };
+    await this.#quorate.put("/v1/users/{user}/suspension", { ...options, path: { user }, body });
+  }
+  async unsuspend(user, options = {}) {
+    await this.#quorate.delete("/v1/users/{user}/suspension", { ...options, path: { user } });
+  }
+  suspensions(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/suspensions", { ...options, query }),
+      ({ suspensions }) => suspensions
+    );
+  }
+  /** Starts to remove the user and all that they made. `erasures()` shows the progress. */
+  async erase(user, { id, ...options } = {}) {
+    await this.#quorate.delete("/v1/users/{user}", { ...options, path: { user }, query: { erase: "true", id } });
+  }
+  /** Yields the running and the finished erasures. A finished one has `done_at`. */
+  erasures(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
+      ({ erasures }) => erasures
+    );
+  }
+};
+
+// ../sdk/typescript/src/client/export.ts
+async function exportUser(quorate, user, { signal = new AbortController().signal }) {
+  const stream = await quorate.openStream(pathOf("/v1/users/{user}/export", { user }), signal);
+  return new ReadableStream({
+    async pull(zip) {
+      const { value } = await stream.chunks.read().catch((error) => {
+        stream.close();
+        signal.throwIfAborted();
+        throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
+      });
+      if (value) {
+        zip.enqueue(value);
+      } else {
+        stream.close();
+        zip.close();
+      }
+    },
+    cancel() {
+      stream.close();
+    }
+  });
+}
 
 // ../sdk/typescript/src/util/store.ts
 var Store = class {
@@ -1039,6 +1126,11 @@ var Files = class {
     );
     return this.#quorate.node + path + size.join("");
   }
+  /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
+  async delete(id, options = {}) {
+    await this.#quorate.delete("/v1/files/{file}", { ...options, path: { file: id } });
+    this.#links.delete(id);
+  }
   #requestLink(id) {
     const link = {
       cachedUntil: Infinity,
@@ -1191,7 +1283,7 @@ var Transport = class {
       if (pauseMs >= leftMs) {
         throw new QuorateError({
           ...last,
-          detail: last.cause === "quota" ? last.detail : `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
+          detail: `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
           outcome: uncertain ? "unknown" : "not_applied"
         });
       }
@@ -1221,6 +1313,10 @@ var Transport = class {
       }
       const { problem, retryAfterMs } = outcome.retry;
       uncertain ||= outcome.retry.uncertain;
+      if (problem.cause !== void 0 && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
+        this.#nodes.succeeded(node);
+        throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || void 0);
+      }
       if (problem.code !== void 0 || last.code === void 0) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
       }
@@ -1342,6 +1438,7 @@ var WITHOUT_KEY = [
   "/v1/sessions/current"
 ];
 var Quorate = class extends Store {
+  admin = new Admin(this);
   files = new Files(this);
   notifications = new Notifications(this);
   #options;
@@ -1436,6 +1533,13 @@ var Quorate = class extends Store {
   /** Finds messages in the user's rooms by words and "phrases". */
   search(words, options = {}) {
     return search(this, words, options);
+  }
+  /**
+   * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
+   * incomplete.
+   */
+  exportUser(user, options = {}) {
+    return exportUser(this, user, options);
   }
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method, path, input, transfer, moreMs) {
@@ -1610,6 +1714,7 @@ function parseSession(text) {
 }
 
 // ../sdk/typescript/src/chat/message.ts
+var ERASED_NAME = "(erased)";
 function toStored(message, me) {
   const isMine = message.sender_id === me.id && message.client_id !== void 0;
   return {
@@ -1624,7 +1729,7 @@ function keyOf(clientId) {
   return `client ${clientId}`;
 }
 function applyEdit(message, { rev, text, edited_at, mentions }) {
-  if (rev <= message.rev || message.redacted_at !== void 0) {
+  if (rev < message.rev || message.redacted_at !== void 0) {
     return message;
   }
   return { ...message, rev, text, edited_at, mentions };
@@ -1632,6 +1737,22 @@ function applyEdit(message, { rev, text, edited_at, mentions }) {
 function applyRedaction(message, { rev, redacted_at }) {
   const cleared = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
   return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
+}
+function applyContent(message, { event, data }) {
+  if (event === "reread") {
+    return applyRemovals(message, data);
+  }
+  return event === "edit" ? applyEdit(message, data) : applyRedaction(message, data);
+}
+function applyRemovals(message, current2) {
+  const files = message.files?.map(
+    (file) => current2.files?.find(({ id, removed }) => removed && id === file.id) ?? file
+  );
+  const isErased = current2.sender === ERASED_NAME && message.sender !== ERASED_NAME;
+  if (!isErased && !files?.some((file, index) => file !== message.files?.[index])) {
+    return message;
+  }
+  return { ...message, files, ...isErased && { sender: current2.sender, kind: current2.kind } };
 }
 function applyReaction(message, event, me) {
   const { key, count, user, removed = false } = event;
@@ -1911,6 +2032,64 @@ var Receipts = class {
   }
 };
 
+// ../sdk/typescript/src/chat/removals.ts
+var DELAY_MAX_MS = 500;
+var PAGE_MAX = 100;
+var WAITING_MAX2 = 1e4;
+function mayHideRemoval(known, event) {
+  if (event.event === "redact") {
+    return known.sender !== ERASED_NAME;
+  }
+  return event.data.edited_at === known.edited_at && (known.files?.some(({ removed }) => !removed) ?? false);
+}
+var Rereader = class {
+  #quorate;
+  #path;
+  #apply;
+  #waiting = /* @__PURE__ */ new Set();
+  #isReading = false;
+  constructor(quorate, room, apply) {
+    this.#quorate = quorate;
+    this.#path = { room };
+    this.#apply = apply;
+  }
+  add(seq) {
+    if (this.#waiting.size < WAITING_MAX2) {
+      this.#waiting.add(seq);
+    }
+    void this.flush();
+  }
+  end() {
+    this.#waiting.clear();
+  }
+  /** Reads the waiting messages. If no node responds, they wait until the feed reconnects. */
+  async flush() {
+    if (this.#isReading || this.#waiting.size === 0) {
+      return;
+    }
+    this.#isReading = true;
+    await sleep(DELAY_MAX_MS * Math.random());
+    let seqs = [];
+    try {
+      while (this.#waiting.size > 0) {
+        const first = Math.min(...this.#waiting);
+        seqs = [...this.#waiting].filter((seq) => seq < first + PAGE_MAX);
+        seqs.forEach((seq) => this.#waiting.delete(seq));
+        const query = { after: first - 1, limit: Math.max(...seqs) - first + 1 };
+        const { messages } = await this.#quorate.get("/v1/rooms/{room}/messages", { path: this.#path, query });
+        this.#apply(messages);
+        const last = messages.at(-1)?.seq ?? Infinity;
+        seqs.filter((seq) => seq > last).forEach((seq) => this.#waiting.add(seq));
+      }
+    } catch (error) {
+      if (!isRefusal(error)) {
+        seqs.forEach((seq) => this.#waiting.add(seq));
+      }
+    }
+    this.#isReading = false;
+  }
+};
+
 // ../sdk/typescript/src/chat/summary.ts
 var MENTIONS_MAX = 100;
 function withMessage(summary, message, me) {
@@ -1939,18 +2118,15 @@ function withRoom(summary, event) {
   if ("deleted" in event) {
     return summary;
   }
-  const { title, attributes, join, retention, ...present } = event;
-  return { ...summary, ...present, title, attributes, join, retention, last_seq: summary.last_seq };
+  const { title, attributes, join, retention, send, slow_ms, ...present } = event;
+  return { ...summary, ...present, title, attributes, join, retention, send, slow_ms, last_seq: summary.last_seq };
 }
 function withEdit(summary, event) {
   const last = summary.last_message;
   if (last?.seq !== event.data.seq) {
     return summary;
   }
-  return {
-    ...summary,
-    last_message: event.event === "edit" ? applyEdit(last, event.data) : applyRedaction(last, event.data)
-  };
+  return { ...summary, last_message: applyContent(last, event) };
 }
 
 // ../sdk/typescript/src/chat/timeline.ts
@@ -1980,6 +2156,9 @@ var Timeline = class {
   }
   get isLoading() {
     return this.#loading !== void 0;
+  }
+  find(seq) {
+    return this.#messages.find((message) => message.seq === seq);
   }
   unload() {
     this.#messages = [];
@@ -2055,7 +2234,8 @@ var Timeline = class {
         this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
+      case "reread":
+        this.#replace(event.data.seq, (message) => applyContent(message, event));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
@@ -2175,6 +2355,10 @@ var Thread = class extends Store {
     this.#context.changes.add(this);
   }
   /** @internal */
+  find(seq) {
+    return seq === this.seq ? this.#root : this.#timeline.find(seq);
+  }
+  /** @internal */
   apply(event) {
     if (event.event === "message") {
       const { seq, thread, sender_id } = event.data;
@@ -2184,10 +2368,10 @@ var Thread = class extends Store {
         this.#timeline.apply(event);
         this.pendingChanged();
       }
-    } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
+    } else if (event.event === "edit" || event.event === "redact" || event.event === "reread" || event.event === "reaction") {
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
-        this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
+        this.#root = applyContent(this.#root, event);
         this.pendingChanged();
       }
     }
@@ -2285,6 +2469,7 @@ var Room = class extends Store {
   #typingUsers;
   #typing;
   #receipts;
+  #rereader;
   #threads = /* @__PURE__ */ new Map();
   #summary;
   #messages;
@@ -2320,6 +2505,9 @@ var Room = class extends Store {
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
+    this.#rereader = new Rereader(quorate, summary.room, (messages) => {
+      this.#applyReread(messages);
+    });
   }
   /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
   get summary() {
@@ -2327,6 +2515,11 @@ var Room = class extends Store {
   }
   get title() {
     return this.#summary.title ?? this.peer ?? this.name;
+  }
+  /** False if the room is read-only for the user, who can then neither send nor edit. */
+  get maySend() {
+    const { send, role } = this.#summary;
+    return send !== "moderators" || role !== "member" || this.#context.me().role === "admin";
   }
   /** How many messages the user has not read. */
   get unread() {
@@ -2464,6 +2657,26 @@ var Room = class extends Store {
   loadReceipts() {
     return this.#receipts.load();
   }
+  /** Sets who may send, and the wait of slow mode (0 turns it off). For owners and moderators. */
+  async setPosting(posting) {
+    await this.#context.quorate.patch("/v1/rooms/{room}", { path: { room: this.name }, body: posting });
+  }
+  /** Reports a message to the admins and the room's moderators. */
+  async report(seq, reason2) {
+    const path = { room: this.name, seq };
+    await this.#context.quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason: reason2 } });
+  }
+  /** Yields the room's open reports. For owners and moderators. */
+  reports() {
+    return paginate(
+      (query) => this.#context.quorate.get("/v1/rooms/{room}/reports", { path: { room: this.name }, query }),
+      ({ reports }) => reports
+    );
+  }
+  /** Takes a report off the room's list. It stays open for the admins. */
+  async dismissReport(report) {
+    await this.#context.quorate.delete("/v1/rooms/{room}/reports/{report}", { path: { room: this.name, report } });
+  }
   /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true) {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
@@ -2494,6 +2707,7 @@ var Room = class extends Store {
   connected() {
     void this.#outbox.send();
     void this.#receipts.flush();
+    void this.#rereader.flush();
   }
   /**
    * @internal Applies the summary from a reloaded room list and reloads the room's data. Called when the feed has
@@ -2528,6 +2742,7 @@ var Room = class extends Store {
   end() {
     this.#outbox.end();
     this.#receipts.end();
+    this.#rereader.end();
     this.#typingUsers.clear();
   }
   /** @internal Applies a feed event for this room. */
@@ -2543,6 +2758,10 @@ var Room = class extends Store {
         break;
       case "edit":
       case "redact":
+      case "reread":
+        if (event.event !== "reread" && this.#needsReread(event)) {
+          this.#rereader.add(event.data.seq);
+        }
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
@@ -2578,6 +2797,22 @@ var Room = class extends Store {
     for (const thread of this.#threads.values()) {
       thread.apply(event);
     }
+  }
+  #needsReread(event) {
+    const { seq } = event.data;
+    const views = [this.#timeline, ...this.#threads.values()];
+    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))];
+    return views.some(({ isLoading }) => isLoading) || known.some((one) => one?.seq === seq && mayHideRemoval(one, event));
+  }
+  #applyReread(messages) {
+    this.#context.changes.batch(() => {
+      for (const data of messages) {
+        this.apply({ event: "reread", data });
+        if (data.sender === ERASED_NAME && data.sender_id !== void 0) {
+          this.#context.senderChanged(data.sender_id);
+        }
+      }
+    });
   }
   async #load(pageKey, join, start) {
     this.#context.loadStarted(this);
@@ -2633,6 +2868,9 @@ var Rooms = class {
       me: () => context.me(),
       summaryChanged: () => {
         this.#changed();
+      },
+      senderChanged: (id) => {
+        context.senderChanged(id);
       },
       loadStarted: (room) => {
         this.#loadStarted(room);
@@ -2846,6 +3084,7 @@ var Chat = class extends Store {
   #invitationsRequestId = 0;
   #watched = [];
   #status = "closed";
+  #suspension;
   #feed;
   /** The number of failures since the last successful connection. */
   #failures = 0;
@@ -2862,10 +3101,20 @@ var Chat = class extends Store {
     this.quorate = quorate;
     this.#roomsMax = roomsMax;
     this.#people = new People(quorate, changed);
-    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed });
+    const senderChanged = (id) => {
+      this.#people.forget(id);
+    };
+    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderChanged });
   }
   get status() {
     return this.#status;
+  }
+  /**
+   * The error that closed the chat because the user is suspended. The session stays, so `resume()` succeeds once the
+   * suspension has ended.
+   */
+  get suspension() {
+    return this.#suspension;
   }
   /** The signed-in user. */
   get me() {
@@ -3037,6 +3286,10 @@ var Chat = class extends Store {
           this.#stop("signed-out");
           throw error;
         }
+        if (isRefusal(error) && error.cause === "suspended") {
+          this.#stop("closed", error);
+          throw error;
+        }
         if (isRefusal(error) && !isReady) {
           throw error;
         }
@@ -3115,7 +3368,7 @@ var Chat = class extends Store {
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
-          this.#me = { ...this.#me, user: event.data.user };
+          this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
         }
         this.#people.apply(event.data);
         break;
@@ -3139,7 +3392,7 @@ var Chat = class extends Store {
     } catch {
     }
   }
-  #stop(status) {
+  #stop(status, suspension) {
     this.#running.abort();
     this.#feed = void 0;
     this.#invitationsRequestId += 1;
@@ -3148,6 +3401,8 @@ var Chat = class extends Store {
       this.#people.clear();
       this.#invitations = [];
       this.#me = { user: "", id: -1, role: "user" };
+      this.#suspension = suspension;
+      this.#changes.add(this);
       this.#setStatus(status);
     });
   }
@@ -3186,6 +3441,10 @@ var en = {
   file: "File",
   download: (name) => `Download ${name}`,
   notShown: "This file cannot be shown here.",
+  fileRemoved: "This file was deleted.",
+  removeFile: "Delete a file",
+  removeFileQuestion: "Delete a file for everybody?",
+  removeNamedFile: (name) => `Delete ${name}`,
   voice: "Voice message",
   record: "Record a voice message",
   recording: "Recording",
@@ -3211,6 +3470,10 @@ var zh = {
   file: "文件",
   download: (name) => `下载 ${name}`,
   notShown: "无法在这里显示此文件。",
+  fileRemoved: "此文件已删除。",
+  removeFile: "删除文件",
+  removeFileQuestion: "要为所有人删除文件吗？",
+  removeNamedFile: (name) => `删除 ${name}`,
   voice: "语音消息",
   record: "录制语音消息",
   recording: "正在录音",
@@ -3394,6 +3657,7 @@ var en4 = {
   notInRoom: (room) => `You are not in ${room}.`,
   noSuchRoom: (room) => `There is no room ${room} that you could see.`,
   chooseRoom: "Choose a room, or find a new one.",
+  noRoomsAsGuest: "You are in no room yet.",
   // Creating a room
   name: "Name",
   whoMayJoin: "Who may join?",
@@ -3462,6 +3726,8 @@ var en4 = {
   settings: "Settings",
   displayName: "Name that others see",
   languageLabel: "Language",
+  exportData: "Download my data",
+  exporting: "Collecting your data …",
   signOut: "Sign out",
   help: "Keyboard shortcuts",
   shortcuts: [
@@ -3481,6 +3747,11 @@ var en4 = {
   unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
   reachable: "Connected again.",
   quotaUsed: "You have reached your limit for that. Try again later.",
+  slowMode: (inTime2) => `This room is in slow mode. You can send again ${inTime2}.`,
+  readOnly: "Only owners and moderators can write in this room.",
+  checkRefused: (reason2) => `The message was refused. ${reason2}`,
+  checkFailed: "The message could not be checked. Try again later.",
+  suspended: (reason2, inTime2) => `Your account is suspended. ${inTime2 === void 0 ? "" : `The suspension ends ${inTime2}. `}Reason: ${reason2}`,
   errors: {
     unreachable: "No server answers.",
     rate_limited: "That was too fast. Wait a moment.",
@@ -3572,6 +3843,7 @@ var zh4 = {
   notInRoom: (room) => `你还没有加入${room}。`,
   noSuchRoom: (room) => `没有找到聊天室${room}，或者你无权查看。`,
   chooseRoom: "请选择一个聊天室，或查找新的聊天室。",
+  noRoomsAsGuest: "你还没有加入聊天室。",
   name: "名称",
   whoMayJoin: "谁可以加入？",
   everybody: "所有人",
@@ -3636,6 +3908,8 @@ var zh4 = {
   settings: "设置",
   displayName: "显示名称",
   languageLabel: "语言",
+  exportData: "下载我的数据",
+  exporting: "正在整理你的数据……",
   signOut: "退出登录",
   help: "键盘快捷键",
   shortcuts: [
@@ -3654,6 +3928,11 @@ var zh4 = {
   unreachable: "目前没有服务器响应。你写的消息会在恢复连接后发送。",
   reachable: "已恢复连接。",
   quotaUsed: "你已达到此操作的限额，请稍后再试。",
+  slowMode: (inTime2) => `这个聊天室已开启慢速模式，${inTime2}可以再次发送。`,
+  readOnly: "只有群主和管理员可以在这个聊天室发言。",
+  checkRefused: (reason2) => `消息被拒绝。${reason2}`,
+  checkFailed: "暂时无法审核消息，请稍后再试。",
+  suspended: (reason2, inTime2) => `你的账号已被停用。${inTime2 === void 0 ? "" : `将在${inTime2}恢复。`}原因：${reason2}`,
   errors: {
     unreachable: "没有服务器响应。",
     rate_limited: "操作太快，请稍候。",
@@ -3718,6 +3997,59 @@ function setLanguage(name) {
   language.value = chosen;
 }
 
+// src/ui/time.ts
+var DAY_MS = 864e5;
+var UNITS = [
+  ["day", DAY_MS],
+  ["hour", 36e5],
+  ["minute", 6e4]
+];
+var formats = /* @__PURE__ */ new Map();
+function format(date, options) {
+  const key = language.value + JSON.stringify(options);
+  let found = formats.get(key);
+  if (!found) {
+    const region = navigator.languages.find((name) => name.startsWith(language.value));
+    found = new Intl.DateTimeFormat(region ?? language.value, options);
+    formats.set(key, found);
+  }
+  return found.format(date);
+}
+function timeOf2(at) {
+  return format(new Date(at), { hour: "2-digit", minute: "2-digit" });
+}
+function timeWithSecondsOf(at) {
+  return format(new Date(at), { hour: "2-digit", minute: "2-digit", second: "2-digit" });
+}
+function fullTimeOf(at) {
+  return format(new Date(at), { dateStyle: "full", timeStyle: "short" });
+}
+function inTime(ms) {
+  const [unit, unitMs] = UNITS.find(([, length]) => ms >= 2 * length) ?? ["second", 1e3];
+  return new Intl.RelativeTimeFormat(language.value).format(Math.ceil(ms / unitMs), unit);
+}
+function daysAgo(date, now) {
+  const midnight = (day) => new Date(day.getFullYear(), day.getMonth(), day.getDate()).getTime();
+  return Math.round((midnight(now) - midnight(date)) / DAY_MS);
+}
+function dayOf(at, now = /* @__PURE__ */ new Date()) {
+  const date = new Date(at);
+  const days = daysAgo(date, now);
+  if (days === 0 || days === 1) {
+    return days === 0 ? t3.today : t3.yesterday;
+  }
+  const year = date.getFullYear() === now.getFullYear() ? {} : { year: "numeric" };
+  return format(date, { weekday: "long", month: "long", day: "numeric", ...year });
+}
+function shortTimeOf(at, now = /* @__PURE__ */ new Date()) {
+  const date = new Date(at);
+  const days = daysAgo(date, now);
+  if (days <= 0) {
+    return timeOf2(at);
+  }
+  return days < 7 ? format(date, { weekday: "short" }) : format(date, { month: "short", day: "numeric" });
+}
+
 // src/chat.ts
 var nodeUrls = document.querySelector('meta[name="quorate-nodes"]')?.content ?? "";
 var otherNodes = nodeUrls.split(" ").filter((url) => url.startsWith(`${location.protocol}//`));
@@ -3737,9 +4069,29 @@ var chat = new Chat({
 });
 function errorText(error) {
   if (error instanceof QuorateError) {
-    return error.cause === "quota" ? t3.quotaUsed : t3.errors[error.code] ?? t3.failed(error.detail);
+    return causeText(error) ?? t3.errors[error.code] ?? t3.failed(error.detail);
   }
   return t3.failed(String(error));
+}
+function causeText({ cause, code, detail, retryAfterMs = 1e3 }) {
+  const reason2 = detail.replace(/^[^:]*: ?/, "");
+  switch (cause) {
+    case "quota":
+      return t3.quotaUsed;
+    case "slow_mode":
+      return t3.slowMode(inTime(retryAfterMs));
+    case "read_only":
+      return t3.readOnly;
+    case "check":
+      return code === "forbidden" ? t3.checkRefused(reason2) : t3.checkFailed;
+    case "suspended": {
+      const [, count, unit] = /^[^:]* (\d+) (min|hours|days):/.exec(detail) ?? [];
+      const minutes = Number(count) * (unit === "days" ? 1440 : unit === "hours" ? 60 : 1);
+      return t3.suspended(reason2, count === void 0 ? void 0 : inTime(minutes * 6e4));
+    }
+    default:
+      return void 0;
+  }
 }
 function nameOf(idOrName, fallback) {
   return (idOrName === void 0 ? void 0 : chat.person(idOrName)?.display_name) ?? fallback;
@@ -3748,7 +4100,7 @@ function titleOf(room) {
   return room.peer === void 0 ? room.title : nameOf(room.peer, room.peer);
 }
 function canModerate(room) {
-  return room.summary.role !== "member";
+  return room.summary.role !== "member" && !chat.me?.guest;
 }
 var watched = [];
 var WATCHED_MAX2 = 500;
@@ -3784,6 +4136,7 @@ var paths = {
   thread: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
   edit: "M4 20l1-4L16 5l3 3L8 19z",
   remove: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
+  removeFile: "M6 3h8l4 4v14H6zM9.5 11l5 5M14.5 11l-5 5",
   people: "M9 5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7zM3 20c0-7 12-7 12 0M16 5.5a3.5 3.5 0 0 1 0 6.2M18 14.5c2 .8 3 2.6 3 5.5",
   cluster: "M4 4h16v6H4zM4 14h16v6H4zM7.5 7v.1M7.5 17v.1",
   help: "M9 9c0-4 6.5-4 6.5 0 0 2.5-3.5 2.5-3.5 5.5M12 18.5v.1",
@@ -3884,50 +4237,6 @@ function replace(route) {
 function useRoute() {
   useStore(hash);
   return parseRoute(hash.value);
-}
-
-// src/ui/time.ts
-var DAY_MS = 864e5;
-var formats = /* @__PURE__ */ new Map();
-function format(date, options) {
-  const key = language.value + JSON.stringify(options);
-  let found = formats.get(key);
-  if (!found) {
-    const region = navigator.languages.find((name) => name.startsWith(language.value));
-    found = new Intl.DateTimeFormat(region ?? language.value, options);
-    formats.set(key, found);
-  }
-  return found.format(date);
-}
-function timeOf2(at) {
-  return format(new Date(at), { hour: "2-digit", minute: "2-digit" });
-}
-function timeWithSecondsOf(at) {
-  return format(new Date(at), { hour: "2-digit", minute: "2-digit", second: "2-digit" });
-}
-function fullTimeOf(at) {
-  return format(new Date(at), { dateStyle: "full", timeStyle: "short" });
-}
-function daysAgo(date, now) {
-  const midnight = (day) => new Date(day.getFullYear(), day.getMonth(), day.getDate()).getTime();
-  return Math.round((midnight(now) - midnight(date)) / DAY_MS);
-}
-function dayOf(at, now = /* @__PURE__ */ new Date()) {
-  const date = new Date(at);
-  const days = daysAgo(date, now);
-  if (days === 0 || days === 1) {
-    return days === 0 ? t3.today : t3.yesterday;
-  }
-  const year = date.getFullYear() === now.getFullYear() ? {} : { year: "numeric" };
-  return format(date, { weekday: "long", month: "long", day: "numeric", ...year });
-}
-function shortTimeOf(at, now = /* @__PURE__ */ new Date()) {
-  const date = new Date(at);
-  const days = daysAgo(date, now);
-  if (days <= 0) {
-    return timeOf2(at);
-  }
-  return days < 7 ? format(date, { weekday: "short" }) : format(date, { month: "short", day: "numeric" });
 }
 
 // src/cluster/stats.ts
@@ -4139,10 +4448,10 @@ function Chart({ stats: { now, sends, changes } }) {
 function number(value) {
   return value.toLocaleString(language.value, { maximumFractionDigits: value < 10 ? 1 : 0 });
 }
-var UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+var UNITS2 = ["B", "KiB", "MiB", "GiB", "TiB"];
 function bytes(count) {
-  const power = count < 1 ? 0 : Math.min(Math.floor(Math.log2(count) / 10), UNITS.length - 1);
-  return `${number(count / 1024 ** power)} ${UNITS[power]}`;
+  const power = count < 1 ? 0 : Math.min(Math.floor(Math.log2(count) / 10), UNITS2.length - 1);
+  return `${number(count / 1024 ** power)} ${UNITS2[power]}`;
 }
 function seconds(value) {
   return value < 1 ? `${number(value * 1e3)} ms` : `${number(value)} s`;
@@ -4211,7 +4520,7 @@ function Confirm({ question, confirmLabel, onConfirm }) {
 
 // src/files/format.ts
 var PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
-var UNITS2 = ["B", "kB", "MB", "GB"];
+var UNITS3 = ["B", "kB", "MB", "GB"];
 function kindOf({ type }) {
   if (type.startsWith("video/")) {
     return "video";
@@ -4223,13 +4532,17 @@ function fileName({ name = t3.file }) {
 }
 function sizeOf(bytes2) {
   const power = Math.max(
-    UNITS2.findLastIndex((_3, index) => bytes2 >= 1e3 ** index),
+    UNITS3.findLastIndex((_3, index) => bytes2 >= 1e3 ** index),
     0
   );
-  return `${(bytes2 / 1e3 ** power).toLocaleString(language.value, { maximumFractionDigits: 1 })} ${UNITS2[power]}`;
+  return `${(bytes2 / 1e3 ** power).toLocaleString(language.value, { maximumFractionDigits: 1 })} ${UNITS3[power]}`;
 }
 function summaryOf({ text = "", files = [] }) {
-  return text === "" ? files.map(fileName).join(", ") : text;
+  if (text !== "" || files.length === 0) {
+    return text;
+  }
+  const kept = files.filter(({ removed }) => !removed);
+  return kept.length > 0 ? kept.map(fileName).join(", ") : t3.fileRemoved;
 }
 function uploadErrorText(error) {
   if (error instanceof QuorateError && error.status === 413) {
@@ -4591,7 +4904,12 @@ chat.subscribe(() => {
 var SIDE = 320;
 function MessageFiles({ files }) {
   const views = { picture: Picture, audio: Player, video: Player, other: Download };
-  return /* @__PURE__ */ a3("div", { class: "files", children: files.map((file, index) => k(views[kindOf(file)], { key: `${index}/${file.id}`, file })) });
+  return /* @__PURE__ */ a3("div", { class: "files", children: files.map(
+    (file, index) => k(file.removed ? Removed : views[kindOf(file)], { key: `${index}/${file.id}`, file })
+  ) });
+}
+function Removed() {
+  return /* @__PURE__ */ a3("p", { class: "file-removed", children: t3.fileRemoved });
 }
 function Picture({ file }) {
   const box = _2(null);
@@ -5393,9 +5711,27 @@ function EmojiPicker({ choose, close: close2 }) {
   );
 }
 
+// src/files/remove.tsx
+function RemoveFile({ files }) {
+  return /* @__PURE__ */ a3(Dialog, { title: t3.removeFileQuestion, children: files.map((file) => /* @__PURE__ */ a3(
+    "button",
+    {
+      class: "danger file-name",
+      type: "button",
+      onClick: () => {
+        close();
+        void runAction(() => chat.files.delete(file.id));
+      },
+      children: t3.removeNamedFile(fileName(file))
+    },
+    file.id
+  )) });
+}
+
 // src/messages/message-actions.tsx
 function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditing }) {
   const [isPicking, setIsPicking] = s2(false);
+  const files = message.files?.filter(({ removed }) => !removed) ?? [];
   const react = (key) => {
     toggleReaction(room, message, key);
   };
@@ -5436,7 +5772,7 @@ function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditi
         children: /* @__PURE__ */ a3(Icon, { name: "thread" })
       }
     ),
-    isMine && /* @__PURE__ */ a3(
+    isMine && room.maySend && /* @__PURE__ */ a3(
       "button",
       {
         class: "plain",
@@ -5447,6 +5783,19 @@ function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditi
           setEditing(message.seq);
         },
         children: /* @__PURE__ */ a3(Icon, { name: "edit" })
+      }
+    ),
+    isMine && files.length > 0 && /* @__PURE__ */ a3(
+      "button",
+      {
+        class: "plain",
+        type: "button",
+        "aria-label": t3.removeFile,
+        title: t3.removeFile,
+        onClick: () => {
+          open(/* @__PURE__ */ a3(RemoveFile, { files }));
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "removeFile" })
       }
     ),
     mayRemove && /* @__PURE__ */ a3(
@@ -5824,7 +6173,7 @@ function Messages({ room, thread, at, editing, setEditing }) {
           isInThread: thread !== void 0,
           isTabStop: index === rows.length - 1,
           isMine: row.senderId === me,
-          mayRemove: row.senderId === me || canModerate(room),
+          mayRemove: row.senderId === me || canModerate(room) && room.summary.kind !== "direct",
           name: nameOf(row.senderId, row.message.sender),
           avatar: row.senderId === void 0 ? void 0 : chat.person(row.senderId)?.avatar,
           isTarget: at !== void 0 && row.message.seq === at,
@@ -6018,7 +6367,7 @@ function ThreadPanel({ room, seq, at, members }) {
       root.files && /* @__PURE__ */ a3(MessageFiles, { files: root.files })
     ] }),
     /* @__PURE__ */ a3(Messages, { room, thread, at, editing, setEditing }),
-    /* @__PURE__ */ a3(
+    room.maySend ? /* @__PURE__ */ a3(
       Composer,
       {
         draftId: `${room.name}/${seq}`,
@@ -6039,7 +6388,7 @@ function ThreadPanel({ room, seq, at, members }) {
           setEditing(own?.seq);
         }
       }
-    )
+    ) : /* @__PURE__ */ a3("p", { class: "hint", children: t3.readOnly })
   ] });
 }
 async function threadsOf(room) {
@@ -6147,7 +6496,7 @@ function OpenRoom({ room, side, at }) {
         }
       ),
       /* @__PURE__ */ a3(Typing, { names: room.typing }),
-      /* @__PURE__ */ a3(
+      room.maySend ? /* @__PURE__ */ a3(
         Composer,
         {
           draftId: room.name,
@@ -6160,7 +6509,7 @@ function OpenRoom({ room, side, at }) {
           },
           editLast
         }
-      )
+      ) : /* @__PURE__ */ a3("p", { class: "hint", children: t3.readOnly })
     ] }),
     side === "people" && /* @__PURE__ */ a3(MembersPanel, { room, members }),
     side === "threads" && /* @__PURE__ */ a3(ThreadList, { room }),
@@ -6634,6 +6983,35 @@ function NewRoom() {
   ] }) });
 }
 
+// src/account/export.tsx
+var SAVE_MS = 6e4;
+function ExportButton({ user }) {
+  const [isBusy, setIsBusy] = s2(false);
+  const [problem, setProblem] = s2("");
+  const save = async () => {
+    setProblem("");
+    setIsBusy(true);
+    try {
+      const headers = { "content-type": "application/zip" };
+      const zip = await new Response(await chat.quorate.exportUser(user), { headers }).blob();
+      if (chat.me?.user === user) {
+        const href = URL.createObjectURL(zip);
+        Object.assign(document.createElement("a"), { href, download: "export.zip" }).click();
+        setTimeout(() => {
+          URL.revokeObjectURL(href);
+        }, SAVE_MS);
+      }
+    } catch (error) {
+      setProblem(errorText(error));
+    }
+    setIsBusy(false);
+  };
+  return /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3("button", { type: "button", "aria-disabled": isBusy, onClick: isBusy ? void 0 : () => void save(), children: isBusy ? t3.exporting : t3.exportData }),
+    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
+  ] });
+}
+
 // src/files/avatar-picker.tsx
 var SIDE2 = 256;
 function AvatarPicker() {
@@ -7054,6 +7432,12 @@ function LanguagePicker() {
     )
   ] });
 }
+function signOut() {
+  close();
+  tabStore?.clear();
+  navigate({ page: "home" });
+  void runAction(() => chat.signOut());
+}
 function Settings() {
   const { me } = chat;
   const user = me?.user ?? "";
@@ -7065,13 +7449,15 @@ function Settings() {
     }
   };
   return /* @__PURE__ */ a3(Dialog, { title: t3.settings, children: [
-    /* @__PURE__ */ a3(AvatarPicker, {}),
-    /* @__PURE__ */ a3("form", { class: "beside", onSubmit: (event) => void save(event), children: [
-      /* @__PURE__ */ a3("label", { children: [
-        t3.displayName,
-        /* @__PURE__ */ a3("input", { name: "name", defaultValue: nameOf(me?.id, user), maxLength: 60, required: true, autocomplete: "nickname" })
-      ] }),
-      /* @__PURE__ */ a3("button", { type: "submit", children: t3.save })
+    !me?.guest && /* @__PURE__ */ a3($, { children: [
+      /* @__PURE__ */ a3(AvatarPicker, {}),
+      /* @__PURE__ */ a3("form", { class: "beside", onSubmit: (event) => void save(event), children: [
+        /* @__PURE__ */ a3("label", { children: [
+          t3.displayName,
+          /* @__PURE__ */ a3("input", { name: "name", defaultValue: nameOf(me?.id, user), maxLength: 60, required: true, autocomplete: "nickname" })
+        ] }),
+        /* @__PURE__ */ a3("button", { type: "submit", children: t3.save })
+      ] })
     ] }),
     /* @__PURE__ */ a3(LanguagePicker, {}),
     /* @__PURE__ */ a3(
@@ -7084,19 +7470,8 @@ function Settings() {
         children: t3.notifications
       }
     ),
-    /* @__PURE__ */ a3("div", { class: "choices", children: /* @__PURE__ */ a3(
-      "button",
-      {
-        type: "button",
-        onClick: () => {
-          close();
-          tabStore?.clear();
-          navigate({ page: "home" });
-          void runAction(() => chat.signOut());
-        },
-        children: t3.signOut
-      }
-    ) })
+    /* @__PURE__ */ a3(ExportButton, { user }),
+    /* @__PURE__ */ a3("div", { class: "choices", children: /* @__PURE__ */ a3("button", { type: "button", onClick: signOut, children: t3.signOut }) })
   ] });
 }
 function Help() {
@@ -7136,7 +7511,7 @@ function Sidebar({ route }) {
       /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "search" }), "aria-label": t3.search, title: t3.search, children: /* @__PURE__ */ a3(Icon, { name: "find" }) }),
       me?.role === "admin" && /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "cluster" }), "aria-label": t3.cluster, title: t3.cluster, children: /* @__PURE__ */ a3(Icon, { name: "cluster" }) }),
       /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.help, title: t3.help, onClick: openHelp, children: /* @__PURE__ */ a3(Icon, { name: "help" }) }),
-      /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.newRoom, title: t3.newRoom, onClick: openNewRoom, children: /* @__PURE__ */ a3(Icon, { name: "plus" }) })
+      !me?.guest && /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.newRoom, title: t3.newRoom, onClick: openNewRoom, children: /* @__PURE__ */ a3(Icon, { name: "plus" }) })
     ] }),
     /* @__PURE__ */ a3(Find, { isOpen: isFinding, setIsOpen: setIsFinding }),
     !isFinding && /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
@@ -7155,7 +7530,7 @@ function RoomList({ open: open2 }) {
     watchPresence(others);
   }, [others.join("/")]);
   if (rooms.length === 0) {
-    return /* @__PURE__ */ a3("p", { class: "hint", children: t3.noRooms });
+    return /* @__PURE__ */ a3("p", { class: "hint", children: chat.me?.guest ? t3.noRoomsAsGuest : t3.noRooms });
   }
   return /* @__PURE__ */ a3($, { children: [
     /* @__PURE__ */ a3("ul", { class: "rooms", onKeyDown: moveFocus, onFocusIn: updateTabStop, children: shown.map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room, isOpen: room.name === open2, isTabStop: room.name === stop }) }, room.name)) }),
@@ -7238,6 +7613,16 @@ function SignIn({ notice: notice2 }) {
   ] }) });
 }
 
+// src/account/suspended.tsx
+function Suspended({ error, retry }) {
+  return /* @__PURE__ */ a3("main", { class: "sign-in", children: /* @__PURE__ */ a3("form", { children: [
+    /* @__PURE__ */ a3("h1", { children: "Quorate" }),
+    /* @__PURE__ */ a3("p", { role: "alert", children: errorText(error) }),
+    /* @__PURE__ */ a3("button", { class: "main", type: "button", onClick: retry, children: t3.retry }),
+    /* @__PURE__ */ a3("button", { type: "button", onClick: signOut, children: t3.signOut })
+  ] }) });
+}
+
 // src/app.tsx
 function App() {
   useStore(chat);
@@ -7245,13 +7630,15 @@ function App() {
   const [isResuming, setIsResuming] = s2(true);
   const [problem, setProblem] = s2("");
   const isSignedIn = chat.me !== void 0;
-  y2(() => {
+  const resume = () => {
+    setIsResuming(true);
     chat.resume().catch((error) => {
-      setProblem(errorText(error));
+      setProblem(chat.suspension ? t3.signedOut : errorText(error));
     }).finally(() => {
       setIsResuming(false);
     });
-  }, []);
+  };
+  y2(resume, []);
   y2(() => {
     if (isSignedIn) {
       setProblem(t3.signedOut);
@@ -7260,7 +7647,7 @@ function App() {
   return (
     // The key makes everything render again when the language changes.
     /* @__PURE__ */ a3("div", { class: "page", children: [
-      isSignedIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "hint", children: t3.connecting }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
+      isSignedIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "hint", children: t3.connecting }) : chat.suspension ? /* @__PURE__ */ a3(Suspended, { error: chat.suspension, retry: resume }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
       /* @__PURE__ */ a3(Overlay, {}),
       /* @__PURE__ */ a3(Notices, {})
     ] }, language.value)

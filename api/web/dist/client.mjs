@@ -13,9 +13,11 @@ var QuorateError = class extends Error {
   retryable;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   outcome;
-  /** Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+  /** Tells apart errors with the same code: `quota`, `slow_mode`, `suspended`, `read_only` or `check`. */
   cause;
-  constructor(problem) {
+  /** For `quota` and `slow_mode`, how long to wait before the request can succeed. */
+  retryAfterMs;
+  constructor(problem, retryAfterMs) {
     super(problem.detail === "" ? problem.title : problem.detail);
     this.code = problem.code ?? "unreachable";
     this.status = problem.status ?? 0;
@@ -24,13 +26,14 @@ var QuorateError = class extends Error {
     this.retryable = problem.retryable ?? true;
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
     this.cause = problem.cause ?? void 0;
+    this.retryAfterMs = retryAfterMs;
   }
 };
 function hasCode(error, code) {
   return error instanceof QuorateError && error.code === code;
 }
 function isRefusal(error) {
-  return error instanceof QuorateError && !error.retryable;
+  return error instanceof QuorateError && (!error.retryable || error.cause !== void 0);
 }
 
 // ../sdk/typescript/src/client/nodes.ts
@@ -213,7 +216,7 @@ var Feed = class {
   }
   /**
    * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
-   * signed out.
+   * signed out or suspended.
    */
   async run(signal) {
     const reconnect = () => {
@@ -353,6 +356,13 @@ var People = class {
     }
     this.#changed();
   }
+  /** Drops a user's profile, so that its next use loads it again. */
+  forget(id) {
+    if (this.#profiles.get(id)?.user) {
+      this.#profiles.delete(id);
+      this.#changed();
+    }
+  }
   /** Forgets which users were not found. The policy may have hidden them until they shared a room with the user. */
   forgetMissing() {
     const missing = [...this.#profiles.values()].filter(({ user, isStale }) => user === void 0 && !isStale);
@@ -405,6 +415,83 @@ var People = class {
     this.#changed();
   }
 };
+
+// ../sdk/typescript/src/client/paginate.ts
+async function* paginate(read2, entriesOf) {
+  let cursor;
+  do {
+    const page = await read2({ cursor, limit: 500 });
+    yield* entriesOf(page);
+    cursor = page.next_cursor;
+  } while (cursor !== void 0);
+}
+
+// ../sdk/typescript/src/client/admin.ts
+var Admin = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  policy(options = {}) {
+    return this.#quorate.get("/v1/policy", options);
+  }
+  /** Changes the given values and keeps the others. */
+  updatePolicy(change, options = {}) {
+    return this.#quorate.patch("/v1/policy", { ...options, body: change });
+  }
+  async setGuest(user, guest, options = {}) {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
+  }
+  /** Pauses all that acts in the user's name. */
+  async suspend(user, { reason, until }, options = {}) {
+    const body = { reason, until: until instanceof Date ? until.toISOString() : until };
+    await this.#quorate.put("/v1/users/{user}/suspension", { ...options, path: { user }, body });
+  }
+  async unsuspend(user, options = {}) {
+    await this.#quorate.delete("/v1/users/{user}/suspension", { ...options, path: { user } });
+  }
+  suspensions(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/suspensions", { ...options, query }),
+      ({ suspensions }) => suspensions
+    );
+  }
+  /** Starts to remove the user and all that they made. `erasures()` shows the progress. */
+  async erase(user, { id, ...options } = {}) {
+    await this.#quorate.delete("/v1/users/{user}", { ...options, path: { user }, query: { erase: "true", id } });
+  }
+  /** Yields the running and the finished erasures. A finished one has `done_at`. */
+  erasures(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
+      ({ erasures }) => erasures
+    );
+  }
+};
+
+// ../sdk/typescript/src/client/export.ts
+async function exportUser(quorate, user, { signal = new AbortController().signal }) {
+  const stream = await quorate.openStream(pathOf("/v1/users/{user}/export", { user }), signal);
+  return new ReadableStream({
+    async pull(zip) {
+      const { value } = await stream.chunks.read().catch((error) => {
+        stream.close();
+        signal.throwIfAborted();
+        throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
+      });
+      if (value) {
+        zip.enqueue(value);
+      } else {
+        stream.close();
+        zip.close();
+      }
+    },
+    cancel() {
+      stream.close();
+    }
+  });
+}
 
 // ../sdk/typescript/src/util/store.ts
 var Store = class {
@@ -601,6 +688,11 @@ var Files = class {
     );
     return this.#quorate.node + path + size.join("");
   }
+  /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
+  async delete(id, options = {}) {
+    await this.#quorate.delete("/v1/files/{file}", { ...options, path: { file: id } });
+    this.#links.delete(id);
+  }
   #requestLink(id) {
     const link = {
       cachedUntil: Infinity,
@@ -753,7 +845,7 @@ var Transport = class {
       if (pauseMs >= leftMs) {
         throw new QuorateError({
           ...last,
-          detail: last.cause === "quota" ? last.detail : `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
+          detail: `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
           outcome: uncertain ? "unknown" : "not_applied"
         });
       }
@@ -783,6 +875,10 @@ var Transport = class {
       }
       const { problem, retryAfterMs } = outcome.retry;
       uncertain ||= outcome.retry.uncertain;
+      if (problem.cause !== void 0 && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
+        this.#nodes.succeeded(node);
+        throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || void 0);
+      }
       if (problem.code !== void 0 || last.code === void 0) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
       }
@@ -904,6 +1000,7 @@ var WITHOUT_KEY = [
   "/v1/sessions/current"
 ];
 var Quorate = class extends Store {
+  admin = new Admin(this);
   files = new Files(this);
   notifications = new Notifications(this);
   #options;
@@ -998,6 +1095,13 @@ var Quorate = class extends Store {
   /** Finds messages in the user's rooms by words and "phrases". */
   search(words, options = {}) {
     return search(this, words, options);
+  }
+  /**
+   * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
+   * incomplete.
+   */
+  exportUser(user, options = {}) {
+    return exportUser(this, user, options);
   }
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method, path, input, transfer, moreMs) {
@@ -1172,6 +1276,7 @@ function parseSession(text) {
 }
 
 // ../sdk/typescript/src/chat/message.ts
+var ERASED_NAME = "(erased)";
 function toStored(message, me) {
   const isMine = message.sender_id === me.id && message.client_id !== void 0;
   return {
@@ -1186,7 +1291,7 @@ function keyOf(clientId) {
   return `client ${clientId}`;
 }
 function applyEdit(message, { rev, text, edited_at, mentions }) {
-  if (rev <= message.rev || message.redacted_at !== void 0) {
+  if (rev < message.rev || message.redacted_at !== void 0) {
     return message;
   }
   return { ...message, rev, text, edited_at, mentions };
@@ -1194,6 +1299,22 @@ function applyEdit(message, { rev, text, edited_at, mentions }) {
 function applyRedaction(message, { rev, redacted_at }) {
   const cleared = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
   return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
+}
+function applyContent(message, { event, data }) {
+  if (event === "reread") {
+    return applyRemovals(message, data);
+  }
+  return event === "edit" ? applyEdit(message, data) : applyRedaction(message, data);
+}
+function applyRemovals(message, current) {
+  const files = message.files?.map(
+    (file) => current.files?.find(({ id, removed }) => removed && id === file.id) ?? file
+  );
+  const isErased = current.sender === ERASED_NAME && message.sender !== ERASED_NAME;
+  if (!isErased && !files?.some((file, index) => file !== message.files?.[index])) {
+    return message;
+  }
+  return { ...message, files, ...isErased && { sender: current.sender, kind: current.kind } };
 }
 function applyReaction(message, event, me) {
   const { key, count, user, removed = false } = event;
@@ -1473,6 +1594,64 @@ var Receipts = class {
   }
 };
 
+// ../sdk/typescript/src/chat/removals.ts
+var DELAY_MAX_MS = 500;
+var PAGE_MAX = 100;
+var WAITING_MAX2 = 1e4;
+function mayHideRemoval(known, event) {
+  if (event.event === "redact") {
+    return known.sender !== ERASED_NAME;
+  }
+  return event.data.edited_at === known.edited_at && (known.files?.some(({ removed }) => !removed) ?? false);
+}
+var Rereader = class {
+  #quorate;
+  #path;
+  #apply;
+  #waiting = /* @__PURE__ */ new Set();
+  #isReading = false;
+  constructor(quorate, room, apply) {
+    this.#quorate = quorate;
+    this.#path = { room };
+    this.#apply = apply;
+  }
+  add(seq) {
+    if (this.#waiting.size < WAITING_MAX2) {
+      this.#waiting.add(seq);
+    }
+    void this.flush();
+  }
+  end() {
+    this.#waiting.clear();
+  }
+  /** Reads the waiting messages. If no node responds, they wait until the feed reconnects. */
+  async flush() {
+    if (this.#isReading || this.#waiting.size === 0) {
+      return;
+    }
+    this.#isReading = true;
+    await sleep(DELAY_MAX_MS * Math.random());
+    let seqs = [];
+    try {
+      while (this.#waiting.size > 0) {
+        const first = Math.min(...this.#waiting);
+        seqs = [...this.#waiting].filter((seq) => seq < first + PAGE_MAX);
+        seqs.forEach((seq) => this.#waiting.delete(seq));
+        const query = { after: first - 1, limit: Math.max(...seqs) - first + 1 };
+        const { messages } = await this.#quorate.get("/v1/rooms/{room}/messages", { path: this.#path, query });
+        this.#apply(messages);
+        const last = messages.at(-1)?.seq ?? Infinity;
+        seqs.filter((seq) => seq > last).forEach((seq) => this.#waiting.add(seq));
+      }
+    } catch (error) {
+      if (!isRefusal(error)) {
+        seqs.forEach((seq) => this.#waiting.add(seq));
+      }
+    }
+    this.#isReading = false;
+  }
+};
+
 // ../sdk/typescript/src/chat/summary.ts
 var MENTIONS_MAX = 100;
 function withMessage(summary, message, me) {
@@ -1501,18 +1680,15 @@ function withRoom(summary, event) {
   if ("deleted" in event) {
     return summary;
   }
-  const { title, attributes, join, retention, ...present } = event;
-  return { ...summary, ...present, title, attributes, join, retention, last_seq: summary.last_seq };
+  const { title, attributes, join, retention, send, slow_ms, ...present } = event;
+  return { ...summary, ...present, title, attributes, join, retention, send, slow_ms, last_seq: summary.last_seq };
 }
 function withEdit(summary, event) {
   const last = summary.last_message;
   if (last?.seq !== event.data.seq) {
     return summary;
   }
-  return {
-    ...summary,
-    last_message: event.event === "edit" ? applyEdit(last, event.data) : applyRedaction(last, event.data)
-  };
+  return { ...summary, last_message: applyContent(last, event) };
 }
 
 // ../sdk/typescript/src/chat/timeline.ts
@@ -1542,6 +1718,9 @@ var Timeline = class {
   }
   get isLoading() {
     return this.#loading !== void 0;
+  }
+  find(seq) {
+    return this.#messages.find((message) => message.seq === seq);
   }
   unload() {
     this.#messages = [];
@@ -1617,7 +1796,8 @@ var Timeline = class {
         this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
+      case "reread":
+        this.#replace(event.data.seq, (message) => applyContent(message, event));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
@@ -1737,6 +1917,10 @@ var Thread = class extends Store {
     this.#context.changes.add(this);
   }
   /** @internal */
+  find(seq) {
+    return seq === this.seq ? this.#root : this.#timeline.find(seq);
+  }
+  /** @internal */
   apply(event) {
     if (event.event === "message") {
       const { seq, thread, sender_id } = event.data;
@@ -1746,10 +1930,10 @@ var Thread = class extends Store {
         this.#timeline.apply(event);
         this.pendingChanged();
       }
-    } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
+    } else if (event.event === "edit" || event.event === "redact" || event.event === "reread" || event.event === "reaction") {
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
-        this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
+        this.#root = applyContent(this.#root, event);
         this.pendingChanged();
       }
     }
@@ -1847,6 +2031,7 @@ var Room = class extends Store {
   #typingUsers;
   #typing;
   #receipts;
+  #rereader;
   #threads = /* @__PURE__ */ new Map();
   #summary;
   #messages;
@@ -1882,6 +2067,9 @@ var Room = class extends Store {
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
+    this.#rereader = new Rereader(quorate, summary.room, (messages) => {
+      this.#applyReread(messages);
+    });
   }
   /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
   get summary() {
@@ -1889,6 +2077,11 @@ var Room = class extends Store {
   }
   get title() {
     return this.#summary.title ?? this.peer ?? this.name;
+  }
+  /** False if the room is read-only for the user, who can then neither send nor edit. */
+  get maySend() {
+    const { send, role } = this.#summary;
+    return send !== "moderators" || role !== "member" || this.#context.me().role === "admin";
   }
   /** How many messages the user has not read. */
   get unread() {
@@ -2026,6 +2219,26 @@ var Room = class extends Store {
   loadReceipts() {
     return this.#receipts.load();
   }
+  /** Sets who may send, and the wait of slow mode (0 turns it off). For owners and moderators. */
+  async setPosting(posting) {
+    await this.#context.quorate.patch("/v1/rooms/{room}", { path: { room: this.name }, body: posting });
+  }
+  /** Reports a message to the admins and the room's moderators. */
+  async report(seq, reason) {
+    const path = { room: this.name, seq };
+    await this.#context.quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
+  }
+  /** Yields the room's open reports. For owners and moderators. */
+  reports() {
+    return paginate(
+      (query) => this.#context.quorate.get("/v1/rooms/{room}/reports", { path: { room: this.name }, query }),
+      ({ reports }) => reports
+    );
+  }
+  /** Takes a report off the room's list. It stays open for the admins. */
+  async dismissReport(report) {
+    await this.#context.quorate.delete("/v1/rooms/{room}/reports/{report}", { path: { room: this.name, report } });
+  }
   /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true) {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
@@ -2056,6 +2269,7 @@ var Room = class extends Store {
   connected() {
     void this.#outbox.send();
     void this.#receipts.flush();
+    void this.#rereader.flush();
   }
   /**
    * @internal Applies the summary from a reloaded room list and reloads the room's data. Called when the feed has
@@ -2090,6 +2304,7 @@ var Room = class extends Store {
   end() {
     this.#outbox.end();
     this.#receipts.end();
+    this.#rereader.end();
     this.#typingUsers.clear();
   }
   /** @internal Applies a feed event for this room. */
@@ -2105,6 +2320,10 @@ var Room = class extends Store {
         break;
       case "edit":
       case "redact":
+      case "reread":
+        if (event.event !== "reread" && this.#needsReread(event)) {
+          this.#rereader.add(event.data.seq);
+        }
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
@@ -2140,6 +2359,22 @@ var Room = class extends Store {
     for (const thread of this.#threads.values()) {
       thread.apply(event);
     }
+  }
+  #needsReread(event) {
+    const { seq } = event.data;
+    const views = [this.#timeline, ...this.#threads.values()];
+    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))];
+    return views.some(({ isLoading }) => isLoading) || known.some((one) => one?.seq === seq && mayHideRemoval(one, event));
+  }
+  #applyReread(messages) {
+    this.#context.changes.batch(() => {
+      for (const data of messages) {
+        this.apply({ event: "reread", data });
+        if (data.sender === ERASED_NAME && data.sender_id !== void 0) {
+          this.#context.senderChanged(data.sender_id);
+        }
+      }
+    });
   }
   async #load(pageKey, join, start) {
     this.#context.loadStarted(this);
@@ -2195,6 +2430,9 @@ var Rooms = class {
       me: () => context.me(),
       summaryChanged: () => {
         this.#changed();
+      },
+      senderChanged: (id) => {
+        context.senderChanged(id);
       },
       loadStarted: (room) => {
         this.#loadStarted(room);
@@ -2408,6 +2646,7 @@ var Chat = class extends Store {
   #invitationsRequestId = 0;
   #watched = [];
   #status = "closed";
+  #suspension;
   #feed;
   /** The number of failures since the last successful connection. */
   #failures = 0;
@@ -2424,10 +2663,20 @@ var Chat = class extends Store {
     this.quorate = quorate;
     this.#roomsMax = roomsMax;
     this.#people = new People(quorate, changed);
-    this.#rooms = new Rooms({ quorate, changes: changes2, roomsMax, loadedRoomsMax, messagesMax, me, changed });
+    const senderChanged = (id) => {
+      this.#people.forget(id);
+    };
+    this.#rooms = new Rooms({ quorate, changes: changes2, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderChanged });
   }
   get status() {
     return this.#status;
+  }
+  /**
+   * The error that closed the chat because the user is suspended. The session stays, so `resume()` succeeds once the
+   * suspension has ended.
+   */
+  get suspension() {
+    return this.#suspension;
   }
   /** The signed-in user. */
   get me() {
@@ -2599,6 +2848,10 @@ var Chat = class extends Store {
           this.#stop("signed-out");
           throw error;
         }
+        if (isRefusal(error) && error.cause === "suspended") {
+          this.#stop("closed", error);
+          throw error;
+        }
         if (isRefusal(error) && !isReady) {
           throw error;
         }
@@ -2677,7 +2930,7 @@ var Chat = class extends Store {
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
-          this.#me = { ...this.#me, user: event.data.user };
+          this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
         }
         this.#people.apply(event.data);
         break;
@@ -2701,7 +2954,7 @@ var Chat = class extends Store {
     } catch {
     }
   }
-  #stop(status) {
+  #stop(status, suspension) {
     this.#running.abort();
     this.#feed = void 0;
     this.#invitationsRequestId += 1;
@@ -2710,6 +2963,8 @@ var Chat = class extends Store {
       this.#people.clear();
       this.#invitations = [];
       this.#me = { user: "", id: -1, role: "user" };
+      this.#suspension = suspension;
+      this.#changes.add(this);
       this.#setStatus(status);
     });
   }
@@ -2825,14 +3080,6 @@ async function withRetries(call, signal, onError) {
 async function sleepUnlessAborted(ms, signal) {
   await sleep(Math.max(ms, 0), signal).catch(() => void 0);
 }
-async function* paginate(read2, entriesOf) {
-  let cursor;
-  do {
-    const page = await read2({ cursor, limit: 500 });
-    yield* entriesOf(page);
-    cursor = page.next_cursor;
-  } while (cursor !== void 0);
-}
 function logError(error) {
   console.error(error);
 }
@@ -2855,6 +3102,82 @@ async function* changes(quorate, options) {
     }
     position = page.position;
   }
+}
+
+// ../sdk/typescript/src/bus/webhook.ts
+var SIGNATURES_MAX = 8;
+var WebhookError = class extends Error {
+  name = "WebhookError";
+};
+async function verifyWebhook(secret, headers, body, options = {}) {
+  return await verifySigned(secret, headers, body, options);
+}
+async function verifySigned(secret, headers, body, { toleranceMs = 3e5 }) {
+  const secretBytes = fromBase64(secret.replace(/^whsec_/, ""));
+  if (!secretBytes?.length) {
+    throw new TypeError("secret: expected whsec_ and base64, as the hook or check gave it");
+  }
+  const id = header(headers, "webhook-id");
+  const timestamp = header(headers, "webhook-timestamp");
+  if (!/^\d+$/.test(timestamp) || !(Math.abs(Date.now() - Number(timestamp) * 1e3) <= toleranceMs)) {
+    throw new WebhookError("webhook-timestamp is invalid or too far from the current time");
+  }
+  const content = bytesOf(body);
+  const signed = await new Blob([`${id}.${timestamp}.`, content]).arrayBuffer();
+  const key = await crypto.subtle.importKey("raw", secretBytes, { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
+  const signatures = header(headers, "webhook-signature").split(" ").filter((one) => one.startsWith("v1,"));
+  for (const text of signatures.slice(0, SIGNATURES_MAX)) {
+    const signature = fromBase64(text.slice("v1,".length));
+    if (signature && await crypto.subtle.verify("HMAC", key, signature, signed)) {
+      return { ...JSON.parse(new TextDecoder().decode(content)), id };
+    }
+  }
+  throw new WebhookError("webhook-signature does not match");
+}
+function header(headers, name) {
+  const value = typeof headers.get === "function" ? headers.get(name) : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1];
+  if (typeof value !== "string" || value === "") {
+    throw new WebhookError(`the header ${name} is missing`);
+  }
+  return value;
+}
+function bytesOf(body) {
+  if (typeof body === "string") {
+    return new TextEncoder().encode(body);
+  }
+  if (body instanceof Uint8Array || body instanceof ArrayBuffer) {
+    return new Uint8Array(body.slice(0));
+  }
+  throw new TypeError("body: expected the text or bytes of the request, not parsed JSON");
+}
+function fromBase64(text) {
+  try {
+    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  } catch {
+    return void 0;
+  }
+}
+
+// ../sdk/typescript/src/bus/check.ts
+var Check = class {
+  #quorate;
+  #path;
+  /** @internal */
+  constructor(quorate, check) {
+    this.#quorate = quorate;
+    this.#path = { check };
+  }
+  /** Creates the check, or replaces its settings. Only this response contains the `secret`. */
+  async set(settings, options = {}) {
+    const check = await this.#quorate.put("/v1/checks/{check}", { ...options, path: this.#path, body: settings });
+    return check;
+  }
+  async delete(options = {}) {
+    await this.#quorate.delete("/v1/checks/{check}", { ...options, path: this.#path });
+  }
+};
+async function verifyCheck(secret, headers, body, options = {}) {
+  return await verifySigned(secret, headers, body, options);
 }
 
 // ../sdk/typescript/src/bus/heartbeat.ts
@@ -3595,6 +3918,12 @@ var Bus = class {
   hook(name) {
     return new Hook(this.quorate, name);
   }
+  check(name) {
+    return new Check(this.quorate, name);
+  }
+  async checks(options = {}) {
+    return (await this.quorate.get("/v1/checks", options)).checks;
+  }
   /** Acquires the lock and renews it until `release()`. Throws `lock_held` if the wait times out. */
   lock(name, options = {}) {
     return acquire(this.quorate, name, options);
@@ -3633,57 +3962,6 @@ var Bus = class {
     return this.quorate.post("/v1/txn", { ...options, body: transaction });
   }
 };
-
-// ../sdk/typescript/src/bus/webhook.ts
-var SIGNATURES_MAX = 8;
-var WebhookError = class extends Error {
-  name = "WebhookError";
-};
-async function verifyWebhook(secret, headers, body, { toleranceMs = 3e5 } = {}) {
-  const secretBytes = fromBase64(secret.replace(/^whsec_/, ""));
-  if (!secretBytes?.length) {
-    throw new TypeError("secret: expected whsec_ and base64, as the hook gave it");
-  }
-  const id = header(headers, "webhook-id");
-  const timestamp = header(headers, "webhook-timestamp");
-  if (!/^\d+$/.test(timestamp) || !(Math.abs(Date.now() - Number(timestamp) * 1e3) <= toleranceMs)) {
-    throw new WebhookError("webhook-timestamp is invalid or too far from the current time");
-  }
-  const content = bytesOf(body);
-  const signed = await new Blob([`${id}.${timestamp}.`, content]).arrayBuffer();
-  const key = await crypto.subtle.importKey("raw", secretBytes, { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
-  const signatures = header(headers, "webhook-signature").split(" ").filter((one) => one.startsWith("v1,"));
-  for (const text of signatures.slice(0, SIGNATURES_MAX)) {
-    const signature = fromBase64(text.slice("v1,".length));
-    if (signature && await crypto.subtle.verify("HMAC", key, signature, signed)) {
-      return { ...JSON.parse(new TextDecoder().decode(content)), id };
-    }
-  }
-  throw new WebhookError("webhook-signature does not match");
-}
-function header(headers, name) {
-  const value = typeof headers.get === "function" ? headers.get(name) : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1];
-  if (typeof value !== "string" || value === "") {
-    throw new WebhookError(`the header ${name} is missing`);
-  }
-  return value;
-}
-function bytesOf(body) {
-  if (typeof body === "string") {
-    return new TextEncoder().encode(body);
-  }
-  if (body instanceof Uint8Array || body instanceof ArrayBuffer) {
-    return new Uint8Array(body.slice(0));
-  }
-  throw new TypeError("body: expected the text or bytes of the request, not parsed JSON");
-}
-function fromBase64(text) {
-  try {
-    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
-  } catch {
-    return void 0;
-  }
-}
 export {
   Bus,
   Chat,
@@ -3694,5 +3972,6 @@ export {
   QuorateError,
   WebhookError,
   operation,
+  verifyCheck,
   verifyWebhook
 };

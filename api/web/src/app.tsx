@@ -10,6 +10,7 @@ import { RoomView } from "./rooms/room-view.js";
 import { SearchView } from "./search/view.js";
 import { Sidebar, openHelp } from "./rooms/sidebar.js";
 import { SignIn } from "./account/sign-in.js";
+import { Suspended } from "./account/suspended.js";
 import { isComposing } from "./ui/text-field.js";
 import { language, t } from "./texts.js";
 
@@ -20,16 +21,18 @@ export function App(): VNode {
   const [problem, setProblem] = useState("");
   const isSignedIn = chat.me !== undefined;
 
-  useEffect(() => {
+  const resume = () => {
+    setIsResuming(true);
     chat
       .resume()
       .catch((error: unknown) => {
-        setProblem(errorText(error));
+        setProblem(chat.suspension ? t.signedOut : errorText(error));
       })
       .finally(() => {
         setIsResuming(false);
       });
-  }, []);
+  };
+  useEffect(resume, []);
 
   useEffect(() => {
     if (isSignedIn) {
@@ -41,7 +44,15 @@ export function App(): VNode {
   return (
     // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
-      {isSignedIn ? <Main /> : isResuming ? <p class="hint">{t.connecting}</p> : <SignIn notice={problem} />}
+      {isSignedIn ? (
+        <Main />
+      ) : isResuming ? (
+        <p class="hint">{t.connecting}</p>
+      ) : chat.suspension ? (
+        <Suspended error={chat.suspension} retry={resume} />
+      ) : (
+        <SignIn notice={problem} />
+      )}
       <Overlay />
       <Notices />
     </div>

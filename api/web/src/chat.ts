@@ -1,6 +1,7 @@
 import { Chat, QuorateError, type Room } from "@quorate/client";
 import { localStore } from "./storage.js";
 import { t } from "./texts.js";
+import { inTime } from "./ui/time.js";
 
 /**
  * The URLs of all nodes. Only those with the page's own protocol are used, so a page behind a TLS proxy ignores plain
@@ -30,9 +31,31 @@ export const chat = new Chat({
 /** Returns an error message, translated if there is a text for the error's code. */
 export function errorText(error: unknown): string {
   if (error instanceof QuorateError) {
-    return error.cause === "quota" ? t.quotaUsed : (t.errors[error.code] ?? t.failed(error.detail));
+    return causeText(error) ?? t.errors[error.code] ?? t.failed(error.detail);
   }
   return t.failed(String(error));
+}
+
+/** Returns the text for an error's `cause`. Nodes give reasons and the end of a suspension only inside `detail`. */
+function causeText({ cause, code, detail, retryAfterMs = 1000 }: QuorateError): string | undefined {
+  const reason = detail.replace(/^[^:]*: ?/, "");
+  switch (cause) {
+    case "quota":
+      return t.quotaUsed;
+    case "slow_mode":
+      return t.slowMode(inTime(retryAfterMs));
+    case "read_only":
+      return t.readOnly;
+    case "check":
+      return code === "forbidden" ? t.checkRefused(reason) : t.checkFailed;
+    case "suspended": {
+      const [, count, unit] = /^[^:]* (\d+) (min|hours|days):/.exec(detail) ?? [];
+      const minutes = Number(count) * (unit === "days" ? 1440 : unit === "hours" ? 60 : 1);
+      return t.suspended(reason, count === undefined ? undefined : inTime(minutes * 60_000));
+    }
+    default:
+      return undefined;
+  }
 }
 
 /** Returns a user's display name, or `fallback` if the profile is still loading or does not exist. */
@@ -47,7 +70,7 @@ export function titleOf(room: Room): string {
 
 /** Whether the user may remove others' messages, invite, and change the room. */
 export function canModerate(room: Room): boolean {
-  return room.summary.role !== "member";
+  return room.summary.role !== "member" && !chat.me?.guest;
 }
 
 /** The users whose presence is watched, most recently shown first. */

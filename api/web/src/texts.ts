@@ -53,6 +53,7 @@ const en = {
   notInRoom: (room: string) => `You are not in ${room}.`,
   noSuchRoom: (room: string) => `There is no room ${room} that you could see.`,
   chooseRoom: "Choose a room, or find a new one.",
+  noRoomsAsGuest: "You are in no room yet.",
 
   // Creating a room
   name: "Name",
@@ -130,6 +131,8 @@ const en = {
   settings: "Settings",
   displayName: "Name that others see",
   languageLabel: "Language",
+  exportData: "Download my data",
+  exporting: "Collecting your data …",
   signOut: "Sign out",
   help: "Keyboard shortcuts",
   shortcuts: [
@@ -150,6 +153,12 @@ const en = {
   unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
   reachable: "Connected again.",
   quotaUsed: "You have reached your limit for that. Try again later.",
+  slowMode: (inTime: string) => `This room is in slow mode. You can send again ${inTime}.`,
+  readOnly: "Only owners and moderators can write in this room.",
+  checkRefused: (reason: string) => `The message was refused. ${reason}`,
+  checkFailed: "The message could not be checked. Try again later.",
+  suspended: (reason: string, inTime: string | undefined) =>
+    `Your account is suspended. ${inTime === undefined ? "" : `The suspension ends ${inTime}. `}Reason: ${reason}`,
   errors: {
     unreachable: "No server answers.",
     rate_limited: "That was too fast. Wait a moment.",
@@ -257,6 +266,7 @@ const zh: Texts = {
   notInRoom: (room) => `你还没有加入${room}。`,
   noSuchRoom: (room) => `没有找到聊天室${room}，或者你无权查看。`,
   chooseRoom: "请选择一个聊天室，或查找新的聊天室。",
+  noRoomsAsGuest: "你还没有加入聊天室。",
 
   name: "名称",
   whoMayJoin: "谁可以加入？",
@@ -325,6 +335,8 @@ const zh: Texts = {
   settings: "设置",
   displayName: "显示名称",
   languageLabel: "语言",
+  exportData: "下载我的数据",
+  exporting: "正在整理你的数据……",
   signOut: "退出登录",
   help: "键盘快捷键",
   shortcuts: [
@@ -344,6 +356,12 @@ const zh: Texts = {
   unreachable: "目前没有服务器响应。你写的消息会在恢复连接后发送。",
   reachable: "已恢复连接。",
   quotaUsed: "你已达到此操作的限额，请稍后再试。",
+  slowMode: (inTime) => `这个聊天室已开启慢速模式，${inTime}可以再次发送。`,
+  readOnly: "只有群主和管理员可以在这个聊天室发言。",
+  checkRefused: (reason) => `消息被拒绝。${reason}`,
+  checkFailed: "暂时无法审核消息，请稍后再试。",
+  suspended: (reason, inTime) =>
+    `你的账号已被停用。${inTime === undefined ? "" : `将在${inTime}恢复。`}原因：${reason}`,
   errors: {
     unreachable: "没有服务器响应。",
     rate_limited: "操作太快，请稍候。",

@@ -13,6 +13,10 @@ test("a guest finds the person who helps them, and is told when a quota is used 
   await agent.create({ room: "help", kind: "group", members: ["gil", "clerk"] });
 
   const page = await fixture.open(t, gil, "#/room/help");
+  await page.getByRole("button", { name: "Settings" }).click();
+  await page.getByRole("button", { name: "Sign out" }).waitFor();
+  assert.equal(await page.locator("[aria-label='New room'], .avatar-picker, input[name=name]").count(), 0);
+  await page.keyboard.press("Escape");
   const writeTo = async (user) => {
     await page.locator("#find").fill(user);
     await page.getByRole("region", { name: "People" }).getByRole("button", { name: user }).click();

@@ -16,10 +16,12 @@ export class QuorateError extends Error {
   readonly retryable: boolean;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   readonly outcome: "not_applied" | "unknown";
-  /** Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+  /** Tells apart errors with the same code: `quota`, `slow_mode`, `suspended`, `read_only` or `check`. */
   override readonly cause: string | undefined;
+  /** For `quota` and `slow_mode`, how long to wait before the request can succeed. */
+  readonly retryAfterMs: number | undefined;
 
-  constructor(problem: Pick<Problem, "detail"> & Partial<Problem>) {
+  constructor(problem: Pick<Problem, "detail"> & Partial<Problem>, retryAfterMs?: number) {
     super(problem.detail === "" ? problem.title : problem.detail);
     this.code = problem.code ?? "unreachable";
     this.status = problem.status ?? 0;
@@ -28,6 +30,7 @@ export class QuorateError extends Error {
     this.retryable = problem.retryable ?? true;
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
     this.cause = problem.cause ?? undefined;
+    this.retryAfterMs = retryAfterMs;
   }
 }
 
@@ -35,7 +38,10 @@ export function hasCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof QuorateError && error.code === code;
 }
 
-/** Returns whether the request itself was refused, so that retrying it unchanged cannot succeed. */
+/**
+ * Returns whether the request itself was refused, so that the client must not repeat it by itself. A refusal with a
+ * `cause` may be `retryable`, but perhaps only after hours.
+ */
 export function isRefusal(error: unknown): error is QuorateError {
-  return error instanceof QuorateError && !error.retryable;
+  return error instanceof QuorateError && (!error.retryable || error.cause !== undefined);
 }

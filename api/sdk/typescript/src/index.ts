@@ -1,12 +1,22 @@
+export type {
+  Admin,
+  EraseOptions,
+  Erasure,
+  Policy,
+  PolicyChange,
+  Suspension,
+  SuspensionTerms,
+} from "./client/admin.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";
 export { type ErrorCode, QuorateError } from "./error.js";
 export type { FeedEvents } from "./events.js";
+export type { ExportOptions } from "./client/export.js";
 export type { FileInfo, Files, LinkOptions, PictureSize, TransferOptions, UploadOptions } from "./client/files.js";
 export type { Draft, PendingMessage, RoomMessage, StoredMessage } from "./chat/message.js";
 export type { Device, NotificationRules, Notifications, PushMessage, WebPush } from "./client/notifications.js";
 export { Quorate, type QuorateOptions, type TokenStorage } from "./client/quorate.js";
-export type { Room } from "./chat/room.js";
+export type { Posting, Room, RoomReport } from "./chat/room.js";
 export type { Unread } from "./chat/rooms.js";
 export type { components, paths } from "./schema.js";
 export type { SearchOptions, SearchPage, SearchResult } from "./client/search.js";

@@ -61,6 +61,44 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/checks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the checks */
+        get: operations["listChecks"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/checks/{check}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Have a service check messages before they are stored
+         * @description For admins. Changing a check keeps its secret.
+         */
+        put: operations["putCheck"];
+        post?: never;
+        /** Delete a check */
+        delete: operations["deleteCheck"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster": {
         parameters: {
             query?: never;
@@ -389,6 +427,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/erasures": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the running and the finished erasures of users */
+        get: operations["listErasures"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/files": {
         parameters: {
             query?: never;
@@ -423,7 +478,11 @@ export interface paths {
         get: operations["getFile"];
         put?: never;
         post?: never;
-        delete?: never;
+        /**
+         * Delete a file
+         * @description For its uploader and for admins. The messages that name the file show it as `removed`.
+         */
+        delete: operations["deleteFile"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1293,7 +1352,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Report a message to the admins */
+        /** Report a message to the admins and the room's moderators */
         post: operations["reportMessage"];
         delete?: never;
         options?: never;
@@ -1392,6 +1451,46 @@ export interface paths {
          */
         post: operations["redactAllOf"];
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/reports": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a room's reports
+         * @description For owners and moderators. It leaves out the reporters, and reports of the caller's own messages.
+         */
+        get: operations["listRoomReports"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/reports/{report}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Take a report off a room's list
+         * @description For owners and moderators. The report stays open for the admins.
+         */
+        delete: operations["dismissReport"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1673,6 +1772,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/suspensions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the suspended users */
+        get: operations["listSuspensions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/sync": {
         parameters: {
             query?: never;
@@ -1779,6 +1895,26 @@ export interface paths {
         patch: operations["updateUser"];
         trace?: never;
     };
+    "/v1/users/{user}/export": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Download all that is stored about a user
+         * @description For that user and for admins. If the export fails after it has begun, the connection is cut.
+         */
+        get: operations["exportUser"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/users/{user}/identities": {
         parameters: {
             query?: never;
@@ -1862,6 +1998,27 @@ export interface paths {
          */
         post: operations["openSession"];
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/users/{user}/suspension": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Suspend a user
+         * @description For admins. Nothing acts in the user's name until the suspension ends, and the user's locks end.
+         */
+        put: operations["suspendUser"];
+        post?: never;
+        /** Lift a suspension */
+        delete: operations["liftSuspension"];
         options?: never;
         head?: never;
         patch?: never;
@@ -2062,6 +2219,19 @@ export interface components {
         };
         /** @enum {string} */
         ChangeStep: "contacting" | "catching_up" | "promoting" | "done" | "failed";
+        Check: {
+            check: components["schemas"]["Name"];
+            on_failure: components["schemas"]["OnFailure"];
+            rev: components["schemas"]["Rev"];
+            room?: components["schemas"]["Name"];
+            /** @description The secret that signs the requests. Only `putCheck` returns it. */
+            secret?: string;
+            timeout_ms: number;
+            url: string;
+        };
+        CheckList: {
+            checks: components["schemas"]["Check"][];
+        };
         /**
          * Format: quorate-client-id
          * @description An id that the sender chooses for a message, 1 to 128 bytes. It makes sending safe to repeat.
@@ -2230,6 +2400,27 @@ export interface components {
          * @example alice@example.org
          */
         Email: string;
+        /** @description A running or finished erasure of a user, with what it has removed so far. */
+        Erasure: {
+            at: components["schemas"]["Time"];
+            /** @description The admin who asked for it. Absent if that admin was deleted. */
+            by?: string;
+            /** @description Absent while the erasure is running. */
+            done_at?: components["schemas"]["Time"];
+            files: number;
+            /** @description The user's id. */
+            id: number;
+            messages: number;
+            reactions: number;
+            rooms: number;
+            /** @description The user's name. Absent once the erasure is done. */
+            user?: components["schemas"]["Name"];
+        };
+        ErasureList: {
+            /** @description Ordered by user id. */
+            erasures: components["schemas"]["Erasure"][];
+            next_cursor?: string;
+        };
         ExcerptPart: {
             /** @description Whether this part matches the query. */
             match: boolean;
@@ -2279,7 +2470,7 @@ export interface components {
         FeedPlace: {
             rev: components["schemas"]["Rev"];
         };
-        /** @description An uploaded file. It never changes. */
+        /** @description An uploaded file. It never changes, unless it is deleted. */
         File: {
             bytes: number;
             /** @description The SHA-256 of the content, in lower-case hexadecimal. */
@@ -2287,6 +2478,8 @@ export interface components {
             height?: number;
             id: components["schemas"]["FileId"];
             name?: string;
+            /** @description True in a message whose file was deleted. Only `id` then has a meaning. */
+            removed?: boolean;
             /** @description The media type, which the node detects from the first bytes. */
             type: string;
             /** @description The displayed width in pixels, if the file is a picture. */
@@ -2799,6 +2992,15 @@ export interface components {
             /** @description The time at which the ban ends. If absent, the ban is permanent. */
             until?: components["schemas"]["GivenTime"];
         };
+        /** @description The settings of a check. It may gain fields, so start from the default value. */
+        NewCheck: {
+            on_failure: components["schemas"]["OnFailure"];
+            /** @description The only room to check. If absent, all rooms are checked. */
+            room?: components["schemas"]["Name"];
+            /** @description How long a send waits for the check. The default is 1000. */
+            timeout_ms?: number;
+            url: components["schemas"]["HookUrl"];
+        };
         NewData: {
             /** @description Any JSON value except null. */
             value: unknown;
@@ -2876,6 +3078,13 @@ export interface components {
             password: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
         };
+        /** @description The terms of a suspension. It may gain fields, so start from the default value. */
+        NewSuspension: {
+            /** @description The reason, which the suspended user sees. It must not be empty. */
+            reason: components["schemas"]["Title"];
+            /** @description The time at which the suspension ends. If absent, it lasts until an admin lifts it. */
+            until?: components["schemas"]["GivenTime"];
+        };
         NewUser: {
             attributes?: components["schemas"]["Attributes"];
             display_name?: components["schemas"]["DisplayName"];
@@ -2914,6 +3123,11 @@ export interface components {
             level: components["schemas"]["NotificationLevel"];
             quiet_hours?: components["schemas"]["QuietHours"];
         };
+        /**
+         * @description What happens to a message if its check gives no valid answer in time.
+         * @enum {string}
+         */
+        OnFailure: "allow" | "refuse";
         /** @description The settings of a session that an admin opens for a user. */
         OpenSession: {
             device?: components["schemas"]["Device"];
@@ -3017,7 +3231,7 @@ export interface components {
         Preset: "team" | "community";
         /** @description The body of an error response (RFC 9457). */
         Problem: {
-            /** @description Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+            /** @description Tells apart errors with the same code. It is `quota`, `slow_mode`, `suspended`, `read_only` or `check`. */
             cause?: string;
             /** @enum {string} */
             code: "already_exists" | "bad_request" | "banned" | "commit_unknown" | "conflict" | "disk_full" | "forbidden" | "idempotency_mismatch" | "internal" | "invalid" | "lock_held" | "lock_lost" | "method_not_allowed" | "no_leader" | "not_a_member" | "not_found" | "not_ready" | "overloaded" | "position_expired" | "precondition_failed" | "range_not_satisfiable" | "rate_limited" | "shutting_down" | "too_large" | "unauthenticated" | "unsupported_media_type";
@@ -3234,6 +3448,8 @@ export interface components {
             by: string;
             /** @description The message as it was when it was reported. Absent for reports from before cluster version 5. */
             copy?: components["schemas"]["Message"];
+            /** @description True if a moderator has taken the report off the room's list. */
+            dismissed?: boolean;
             /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
             reason: string;
@@ -3299,6 +3515,8 @@ export interface components {
             invitations_per_day?: number;
             /** @description Whether they may use locks and elections. */
             locks: boolean;
+            /** @description Whether they may choose a reserved name, or one that looks like another user's. */
+            look_alike_names: boolean;
             /** @description The limit on messages, edits, reactions and reports. */
             messages_per_minute?: number;
             /** @description Whether their accounts may get a new password. */
@@ -3329,6 +3547,8 @@ export interface components {
             invitations_per_day: number;
             /** @default null */
             locks: boolean;
+            /** @default null */
+            look_alike_names: boolean;
             /** @default null */
             messages_per_minute: number;
             /** @default null */
@@ -3361,6 +3581,10 @@ export interface components {
             retention?: components["schemas"]["Retention"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
+            /** @description Who may send and edit messages. If absent, all who may read the room. */
+            send?: components["schemas"]["Senders"];
+            /** @description The time that a user must wait between two messages. It is absent unless the room is in slow mode. */
+            slow_ms?: number;
             title?: components["schemas"]["Title"];
         };
         RoomDeleted: {
@@ -3402,12 +3626,33 @@ export interface components {
             attributes?: components["schemas"]["Attributes"] | null;
             join?: components["schemas"]["Join"] | null;
             retention?: components["schemas"]["RetentionPatch"] | null;
+            send?: components["schemas"]["Senders"] | null;
+            /** @description The time that a user must wait between two messages, at most a day. 0 or null turns slow mode off. */
+            slow_ms?: number | null;
             title?: components["schemas"]["Title"] | null;
         };
         /** @description The room and the revision up to which its events have been delivered. */
         RoomPlace: {
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
+        };
+        /** @description A report as a room's moderators see it. It does not name the reporter. */
+        RoomReport: {
+            at: components["schemas"]["Time"];
+            /** @description The message as it was when it was reported. */
+            copy: components["schemas"]["Message"];
+            /** @description The message in its current state. Absent if it no longer exists. */
+            message?: components["schemas"]["Message"];
+            reason: string;
+            /** @description The report's id. */
+            report: number;
+            room: components["schemas"]["Name"];
+            seq: components["schemas"]["MessageSeq"];
+        };
+        RoomReportList: {
+            next_cursor?: string;
+            /** @description Oldest first. */
+            reports: components["schemas"]["RoomReport"][];
         };
         /** @description The caller's personal settings for a room. */
         RoomSettings: {
@@ -3426,6 +3671,11 @@ export interface components {
             message: components["schemas"]["Message"];
             room: string;
         };
+        /**
+         * @description Who may write in a room: all who may read it, its members, or only its owners and moderators.
+         * @enum {string}
+         */
+        Senders: "all" | "members" | "moderators";
         Sent: {
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
@@ -3599,7 +3849,7 @@ export interface components {
         };
         /** @description An error, with the number of milliseconds to wait before retrying if the node can estimate it. */
         SocketProblem: {
-            /** @description Tells apart errors with the same code. `quota` means that a quota of the policy is used up. */
+            /** @description Tells apart errors with the same code. It is `quota`, `slow_mode`, `suspended`, `read_only` or `check`. */
             cause?: string;
             code: string;
             detail: string;
@@ -3655,12 +3905,28 @@ export interface components {
             /** @description The caller's role in the room. */
             role: components["schemas"]["Role"];
             room: components["schemas"]["Name"];
+            /** @description Who may send and edit messages. If absent, all who may read the room. */
+            send?: components["schemas"]["Senders"];
+            /** @description The time that a user must wait between two messages. It is absent unless the room is in slow mode. */
+            slow_ms?: number;
             title?: components["schemas"]["Title"];
             /**
              * @description The number of unread messages.
              * @default 0
              */
             unread: number;
+        };
+        Suspension: {
+            at: components["schemas"]["Time"];
+            /** @description The admin who suspended the user. Absent if that admin was deleted. */
+            by?: string;
+            reason: string;
+            until?: components["schemas"]["Time"];
+            user: components["schemas"]["Name"];
+        };
+        SuspensionList: {
+            next_cursor?: string;
+            suspensions: components["schemas"]["Suspension"][];
         };
         Sync: {
             events: components["schemas"]["FeedEvent"][];
@@ -3875,6 +4141,8 @@ export interface components {
         "header-X-Request-Id": string;
         /** @description The `backup` id returned when the backup was started. */
         "path-backup": components["schemas"]["Name"];
+        /** @description The check's name, percent-encoded. */
+        "path-check": components["schemas"]["Name"];
         /** @description The collection's name, percent-encoded. */
         "path-collection": components["schemas"]["Name"];
         /** @description The caller's name for the device, percent-encoded. */
@@ -3943,6 +4211,8 @@ export interface components {
         "query-before-of-search": string;
         /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
         "query-cursor": string;
+        /** @description If `true`, also remove all that the user made, and the name everywhere. For admins. The response is 202, and `listErasures` shows the progress. */
+        "query-erase": "true" | "false";
         /** @description Return only these kinds of events, separated by commas. */
         "query-events": string;
         /** @description If `true`, take the lock away from all holders. For admins and services. Requires `reason`. */
@@ -3953,6 +4223,12 @@ export interface components {
         "query-height": number;
         /** @description A user id to look up. Works like `name`, and can be combined with it. */
         "query-id": number[];
+        /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
+        "query-id-of-deleteUser": number;
+        /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
+        "query-id-of-deleteUserUnderApi": number;
+        /** @description List only the erasure of the user with this id. */
+        "query-id-of-listErasures": number;
         /** @description The `iss` claim of the identity's JWTs. */
         "query-issuer": string;
         /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
@@ -4105,6 +4381,83 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["ChangePage"];
                 };
+            };
+        };
+    };
+    listChecks: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckList"];
+                };
+            };
+        };
+    };
+    putCheck: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The check's name, percent-encoded. */
+                check: components["parameters"]["path-check"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewCheck"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Check"];
+                };
+            };
+        };
+    };
+    deleteCheck: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The check's name, percent-encoded. */
+                check: components["parameters"]["path-check"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -4654,6 +5007,35 @@ export interface operations {
             };
         };
     };
+    listErasures: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+                /** @description List only the erasure of the user with this id. */
+                id?: components["parameters"]["query-id-of-listErasures"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ErasureList"];
+                };
+            };
+        };
+    };
     uploadFile: {
         parameters: {
             query?: {
@@ -4719,6 +5101,30 @@ export interface operations {
                 content: {
                     "*/*": unknown;
                 };
+            };
+        };
+    };
+    deleteFile: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The file's id. */
+                file: components["parameters"]["path-file"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -6817,6 +7223,62 @@ export interface operations {
             };
         };
     };
+    listRoomReports: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RoomReportList"];
+                };
+            };
+        };
+    };
+    dismissReport: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The number of the report. */
+                report: components["parameters"]["path-report"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     putRoomSettings: {
         parameters: {
             query?: {
@@ -7272,6 +7734,33 @@ export interface operations {
             };
         };
     };
+    listSuspensions: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SuspensionList"];
+                };
+            };
+        };
+    };
     sync: {
         parameters: {
             query?: {
@@ -7440,6 +7929,10 @@ export interface operations {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
+                /** @description If `true`, also remove all that the user made, and the name everywhere. For admins. The response is 202, and `listErasures` shows the progress. */
+                erase?: components["parameters"]["query-erase"];
+                /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
+                id?: components["parameters"]["query-id-of-deleteUser"];
             };
             header?: never;
             path: {
@@ -7450,6 +7943,13 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
             /** @description Success, with no body. */
             204: {
                 headers: {
@@ -7487,6 +7987,32 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["User"];
+                };
+            };
+        };
+    };
+    exportUser: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The user's name, percent-encoded. */
+                user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/zip": unknown;
                 };
             };
         };
@@ -7654,6 +8180,58 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Session"];
                 };
+            };
+        };
+    };
+    suspendUser: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The user's name, percent-encoded. */
+                user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewSuspension"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    liftSuspension: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The user's name, percent-encoded. */
+                user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

@@ -6,7 +6,7 @@ import { Outbox } from "../dist/chat/outbox.js";
 import { pathOf } from "../dist/client/path.js";
 import { laterPosition } from "../dist/client/position.js";
 import { SseDecoder } from "../dist/client/sse.js";
-import { withMessage, withRead } from "../dist/chat/summary.js";
+import { withEdit, withMessage, withRead } from "../dist/chat/summary.js";
 
 test("events are the same however their bytes are split", () => {
   const text = 'event: message\r\nid: 1.1.6\r\ndata: {"a":\ndata: 1}\n\n: a comment\n\nid:7\ndata:x\n\n';
@@ -73,6 +73,12 @@ test("messages that a summary already includes are not counted again", () => {
   assert.equal(counted(withMessage(same, message(6, 5, { thread: 1 }), me)), "2,2,3,6");
   assert.equal(counted(withMessage(same, message(6, 6, { sender_id: 1 }), me)), "0,0,6,6");
   assert.equal(withRead(summary, { last_seq: 4, unread: 1 }), summary, "a node that is behind");
+});
+
+test("an edit with the known revision applies, and an older one does not", () => {
+  const summary = { last_message: { seq: 1, rev: 7, text: "hello", mentions: ["ann"] } };
+  const mentionsAfter = (rev) => withEdit(summary, { event: "edit", data: { seq: 1, rev } }).last_message.mentions;
+  assert.deepEqual([6, 7].map(mentionsAfter), [["ann"], undefined]);
 });
 
 test("messages that reached no node are resent before the next one, and a refused one only on retry()", async () => {

@@ -1,6 +1,7 @@
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { chat, nameOf } from "../chat.js";
 import { Dialog, close, open } from "../ui/dialog.js";
+import { ExportButton } from "./export.js";
 import { AvatarPicker } from "../files/avatar-picker.js";
 import { runAction } from "../ui/notices.js";
 import { NotificationSettings } from "../push/settings.js";
@@ -29,6 +30,14 @@ export function LanguagePicker(): VNode {
   );
 }
 
+export function signOut(): void {
+  close();
+  tabStore?.clear();
+  // Hide from the next user which room was open.
+  navigate({ page: "home" });
+  void runAction(() => chat.signOut());
+}
+
 export function Settings(): VNode {
   const { me } = chat;
   const user = me?.user ?? "";
@@ -41,14 +50,18 @@ export function Settings(): VNode {
   };
   return (
     <Dialog title={t.settings}>
-      <AvatarPicker />
-      <form class="beside" onSubmit={(event) => void save(event)}>
-        <label>
-          {t.displayName}
-          <input name="name" defaultValue={nameOf(me?.id, user)} maxLength={60} required autocomplete="nickname" />
-        </label>
-        <button type="submit">{t.save}</button>
-      </form>
+      {!me?.guest && (
+        <>
+          <AvatarPicker />
+          <form class="beside" onSubmit={(event) => void save(event)}>
+            <label>
+              {t.displayName}
+              <input name="name" defaultValue={nameOf(me?.id, user)} maxLength={60} required autocomplete="nickname" />
+            </label>
+            <button type="submit">{t.save}</button>
+          </form>
+        </>
+      )}
       <LanguagePicker />
       <button
         type="button"
@@ -58,17 +71,9 @@ export function Settings(): VNode {
       >
         {t.notifications}
       </button>
+      <ExportButton user={user} />
       <div class="choices">
-        <button
-          type="button"
-          onClick={() => {
-            close();
-            tabStore?.clear();
-            // Hide from the next user which room was open.
-            navigate({ page: "home" });
-            void runAction(() => chat.signOut());
-          }}
-        >
+        <button type="button" onClick={signOut}>
           {t.signOut}
         </button>
       </div>

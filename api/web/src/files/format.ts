@@ -29,7 +29,11 @@ export function sizeOf(bytes: number): string {
 
 /** Returns a short summary of a message: its text, or else the names of its files. */
 export function summaryOf({ text = "", files = [] }: { text?: string; files?: readonly FileInfo[] }): string {
-  return text === "" ? files.map(fileName).join(", ") : text;
+  if (text !== "" || files.length === 0) {
+    return text;
+  }
+  const kept = files.filter(({ removed }) => !removed);
+  return kept.length > 0 ? kept.map(fileName).join(", ") : t.fileRemoved;
 }
 
 export function uploadErrorText(error: unknown): string {

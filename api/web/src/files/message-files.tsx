@@ -23,8 +23,16 @@ interface Properties {
 export function MessageFiles({ files }: { files: readonly FileInfo[] }): VNode {
   const views = { picture: Picture, audio: Player, video: Player, other: Download };
   return (
-    <div class="files">{files.map((file, index) => h(views[kindOf(file)], { key: `${index}/${file.id}`, file }))}</div>
+    <div class="files">
+      {files.map((file, index) =>
+        h(file.removed ? Removed : views[kindOf(file)], { key: `${index}/${file.id}`, file }),
+      )}
+    </div>
   );
+}
+
+function Removed(): VNode {
+  return <p class="file-removed">{t.fileRemoved}</p>;
 }
 
 function Picture({ file }: Properties): VNode {

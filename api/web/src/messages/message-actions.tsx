@@ -6,6 +6,7 @@ import { Icon } from "../ui/icons.js";
 import type { MessageProperties } from "./message.js";
 import { runAction } from "../ui/notices.js";
 import { EmojiPicker, QUICK, toggleReaction } from "./reactions.js";
+import { RemoveFile } from "../files/remove.js";
 import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
 
@@ -16,6 +17,7 @@ interface Properties extends MessageProperties {
 /** The toolbar of a message: react, reply, edit and delete. */
 export function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditing }: Properties): VNode {
   const [isPicking, setIsPicking] = useState(false);
+  const files = message.files?.filter(({ removed }) => !removed) ?? [];
   const react = (key: string) => {
     toggleReaction(room, message, key);
   };
@@ -55,7 +57,7 @@ export function MessageActions({ room, message, isMine, mayRemove, isInThread, s
           <Icon name="thread" />
         </a>
       )}
-      {isMine && (
+      {isMine && room.maySend && (
         <button
           class="plain"
           type="button"
@@ -66,6 +68,19 @@ export function MessageActions({ room, message, isMine, mayRemove, isInThread, s
           }}
         >
           <Icon name="edit" />
+        </button>
+      )}
+      {isMine && files.length > 0 && (
+        <button
+          class="plain"
+          type="button"
+          aria-label={t.removeFile}
+          title={t.removeFile}
+          onClick={() => {
+            open(<RemoveFile files={files} />);
+          }}
+        >
+          <Icon name="removeFile" />
         </button>
       )}
       {mayRemove && (

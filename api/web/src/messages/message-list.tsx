@@ -241,7 +241,7 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
               isInThread={thread !== undefined}
               isTabStop={index === rows.length - 1}
               isMine={row.senderId === me}
-              mayRemove={row.senderId === me || canModerate(room)}
+              mayRemove={row.senderId === me || (canModerate(room) && room.summary.kind !== "direct")}
               name={nameOf(row.senderId, row.message.sender)}
               avatar={row.senderId === undefined ? undefined : chat.person(row.senderId)?.avatar}
               isTarget={at !== undefined && row.message.seq === at}

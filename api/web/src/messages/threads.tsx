@@ -42,25 +42,29 @@ export function ThreadPanel({ room, seq, at, members }: ThreadProperties): VNode
         </blockquote>
       )}
       <Messages room={room} thread={thread} at={at} editing={editing} setEditing={setEditing} />
-      <Composer
-        draftId={`${room.name}/${seq}`}
-        label={t.replyHere}
-        members={members}
-        mayMentionAll={canModerate(room)}
-        send={(message) => {
-          trackReply(room, seq);
-          void runAction(() => thread.send(message));
-        }}
-        type={(isTyping) => {
-          room.setTyping(isTyping);
-        }}
-        editLast={() => {
-          const own = thread.messages.findLast(
-            (message) => message.state === "sent" && message.sender_id === chat.me?.id,
-          );
-          setEditing(own?.seq);
-        }}
-      />
+      {room.maySend ? (
+        <Composer
+          draftId={`${room.name}/${seq}`}
+          label={t.replyHere}
+          members={members}
+          mayMentionAll={canModerate(room)}
+          send={(message) => {
+            trackReply(room, seq);
+            void runAction(() => thread.send(message));
+          }}
+          type={(isTyping) => {
+            room.setTyping(isTyping);
+          }}
+          editLast={() => {
+            const own = thread.messages.findLast(
+              (message) => message.state === "sent" && message.sender_id === chat.me?.id,
+            );
+            setEditing(own?.seq);
+          }}
+        />
+      ) : (
+        <p class="hint">{t.readOnly}</p>
+      )}
     </SidePanel>
   );
 }

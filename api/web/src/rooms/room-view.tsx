@@ -120,17 +120,21 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
           setEditing={setEditing}
         />
         <Typing names={room.typing} />
-        <Composer
-          draftId={room.name}
-          label={room.peer === undefined ? t.messageTo(title) : t.messageToPerson(title)}
-          members={members}
-          mayMentionAll={canModerate(room)}
-          send={(message) => void runAction(() => room.send(message))}
-          type={(isTyping) => {
-            room.setTyping(isTyping);
-          }}
-          editLast={editLast}
-        />
+        {room.maySend ? (
+          <Composer
+            draftId={room.name}
+            label={room.peer === undefined ? t.messageTo(title) : t.messageToPerson(title)}
+            members={members}
+            mayMentionAll={canModerate(room)}
+            send={(message) => void runAction(() => room.send(message))}
+            type={(isTyping) => {
+              room.setTyping(isTyping);
+            }}
+            editLast={editLast}
+          />
+        ) : (
+          <p class="hint">{t.readOnly}</p>
+        )}
       </main>
       {side === "people" && <MembersPanel room={room} members={members} />}
       {side === "threads" && <ThreadList room={room} />}

@@ -52,9 +52,11 @@ export function Sidebar({ route }: { route: Route }): VNode {
         <button class="plain" type="button" aria-label={t.help} title={t.help} onClick={openHelp}>
           <Icon name="help" />
         </button>
-        <button class="plain" type="button" aria-label={t.newRoom} title={t.newRoom} onClick={openNewRoom}>
-          <Icon name="plus" />
-        </button>
+        {!me?.guest && (
+          <button class="plain" type="button" aria-label={t.newRoom} title={t.newRoom} onClick={openNewRoom}>
+            <Icon name="plus" />
+          </button>
+        )}
       </header>
       <Find isOpen={isFinding} setIsOpen={setIsFinding} />
       {!isFinding && (
@@ -77,7 +79,7 @@ function RoomList({ open }: { open: string | undefined }): VNode {
     watchPresence(others);
   }, [others.join("/")]);
   if (rooms.length === 0) {
-    return <p class="hint">{t.noRooms}</p>;
+    return <p class="hint">{chat.me?.guest ? t.noRoomsAsGuest : t.noRooms}</p>;
   }
   return (
     <>

@@ -10,6 +10,7 @@ const paths = {
   thread: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
   edit: "M4 20l1-4L16 5l3 3L8 19z",
   remove: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
+  removeFile: "M6 3h8l4 4v14H6zM9.5 11l5 5M14.5 11l-5 5",
   people:
     "M9 5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7zM3 20c0-7 12-7 12 0M16 5.5a3.5 3.5 0 0 1 0 6.2M18 14.5c2 .8 3 2.6 3 5.5",
   cluster: "M4 4h16v6H4zM4 14h16v6H4zM7.5 7v.1M7.5 17v.1",

@@ -1,6 +1,11 @@
 import { language, t } from "../texts.js";
 
 const DAY_MS = 86_400_000;
+const UNITS = [
+  ["day", DAY_MS],
+  ["hour", 3_600_000],
+  ["minute", 60_000],
+] as const;
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
@@ -28,6 +33,12 @@ export function timeWithSecondsOf(at: number): string {
 
 export function fullTimeOf(at: string): string {
   return format(new Date(at), { dateStyle: "full", timeStyle: "short" });
+}
+
+/** Returns a text such as "in 5 minutes". It rounds up, so that the wait is over by then. */
+export function inTime(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, length]) => ms >= 2 * length) ?? ["second", 1000];
+  return new Intl.RelativeTimeFormat(language.value).format(Math.ceil(ms / unitMs), unit);
 }
 
 /** Returns the number of calendar days between `date` and `now`. */

@@ -1,6 +1,7 @@
 import type { CallOptions } from "../client/calls.js";
 import { Quorate, type QuorateOptions } from "../client/quorate.js";
 import { type Change, type ChangesOptions, changes } from "./changes.js";
+import { Check, type CheckInfo } from "./check.js";
 import { type CampaignOptions, type Election, campaign, watchElection } from "./elections.js";
 import { Group } from "./group.js";
 import type { Guard } from "./guard.js";
@@ -33,6 +34,14 @@ export class Bus {
 
   hook(name: string): Hook {
     return new Hook(this.quorate, name);
+  }
+
+  check(name: string): Check {
+    return new Check(this.quorate, name);
+  }
+
+  async checks(options: CallOptions = {}): Promise<CheckInfo[]> {
+    return (await this.quorate.get("/v1/checks", options)).checks;
   }
 
   /** Acquires the lock and renews it until `release()`. Throws `lock_held` if the wait times out. */

@@ -2,7 +2,7 @@ import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import type { Quorate } from "../client/quorate.js";
 import type { Change } from "./changes.js";
 import { type ConsumeOptions, Consumer, type Handler } from "./consumer.js";
-import { paginate } from "./retry.js";
+import { paginate } from "../client/paginate.js";
 
 export type GroupInfo = ResponseOf<"get", "/v1/consumers/{group}">;
 export type GroupSettings = BodyOf<"put", "/v1/consumers/{group}">;

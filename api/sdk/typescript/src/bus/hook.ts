@@ -1,6 +1,6 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import type { Quorate } from "../client/quorate.js";
-import { paginate } from "./retry.js";
+import { paginate } from "../client/paginate.js";
 
 export type HookInfo = ResponseOf<"get", "/v1/hooks/{hook}">;
 export type HookSettings = BodyOf<"put", "/v1/hooks/{hook}">;

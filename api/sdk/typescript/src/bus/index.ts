@@ -3,6 +3,15 @@
 export { type BreakerOptions, CircuitBreaker, CircuitOpenError } from "./breaker.js";
 export { Bus } from "./bus.js";
 export type { Change, ChangeData, ChangesOptions } from "./changes.js";
+export {
+  type Check,
+  type CheckAnswer,
+  type CheckInfo,
+  type CheckRequest,
+  type CheckSettings,
+  type CheckedMessage,
+  verifyCheck,
+} from "./check.js";
 export type { ConsumeOptions, Delivery, Handler, Lost } from "./consumer.js";
 export { Deadline } from "./deadline.js";
 export type { CampaignOptions, Election } from "./elections.js";

@@ -5,7 +5,7 @@ import { pathOf } from "../client/path.js";
 import type { Quorate } from "../client/quorate.js";
 import { sleep } from "../util/time.js";
 import { Deadline } from "./deadline.js";
-import { paginate } from "./retry.js";
+import { paginate } from "../client/paginate.js";
 import { type Condition, type Operation, operation } from "./txn.js";
 
 const RECORD = "/v1/records/{collection}/{key}";

@@ -43,19 +43,6 @@ export async function sleepUnlessAborted(ms: number, signal: AbortSignal | undef
   await sleep(Math.max(ms, 0), signal).catch(() => undefined);
 }
 
-/** Yields all entries of a paginated list. */
-export async function* paginate<Page extends { next_cursor?: string }, T>(
-  read: (query: { cursor?: string; limit: number }) => Promise<Page>,
-  entriesOf: (page: Page) => readonly T[],
-): AsyncGenerator<T, void> {
-  let cursor: string | undefined;
-  do {
-    const page = await read({ cursor, limit: 500 });
-    yield* entriesOf(page);
-    cursor = page.next_cursor;
-  } while (cursor !== undefined);
-}
-
 /** The default error handler. */
 export function logError(error: unknown): void {
   console.error(error);

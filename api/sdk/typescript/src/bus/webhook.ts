@@ -15,12 +15,12 @@ export interface VerifyOptions {
   toleranceMs?: number;
 }
 
-/** The request is not from the hook, or is too old. Respond with 401. */
+/** The request is not from the hook or check, or is too old. Respond with 401. */
 export class WebhookError extends Error {
   override readonly name = "WebhookError";
 }
 
-type AnyHeaders = Pick<Headers, "get"> | Readonly<Record<string, string | readonly string[] | undefined>>;
+export type AnyHeaders = Pick<Headers, "get"> | Readonly<Record<string, string | readonly string[] | undefined>>;
 
 /**
  * Verifies a request according to the Standard Webhooks specification and returns its payload. `body` must be the raw
@@ -30,11 +30,21 @@ export async function verifyWebhook(
   secret: string,
   headers: AnyHeaders,
   body: string | Uint8Array | ArrayBuffer,
-  { toleranceMs = 300_000 }: VerifyOptions = {},
+  options: VerifyOptions = {},
 ): Promise<Webhook> {
+  return (await verifySigned(secret, headers, body, options)) as Webhook;
+}
+
+/** Verifies a request of a hook or a check. Returns its JSON, with the `webhook-id` header as `id`. */
+export async function verifySigned(
+  secret: string,
+  headers: AnyHeaders,
+  body: string | Uint8Array | ArrayBuffer,
+  { toleranceMs = 300_000 }: VerifyOptions,
+): Promise<{ id: string }> {
   const secretBytes = fromBase64(secret.replace(/^whsec_/, ""));
   if (!secretBytes?.length) {
-    throw new TypeError("secret: expected whsec_ and base64, as the hook gave it");
+    throw new TypeError("secret: expected whsec_ and base64, as the hook or check gave it");
   }
   const id = header(headers, "webhook-id");
   const timestamp = header(headers, "webhook-timestamp");
@@ -51,7 +61,7 @@ export async function verifyWebhook(
     const signature = fromBase64(text.slice("v1,".length));
     // `verify` compares in constant time.
     if (signature && (await crypto.subtle.verify("HMAC", key, signature, signed))) {
-      return { ...(JSON.parse(new TextDecoder().decode(content)) as Webhook), id };
+      return { ...(JSON.parse(new TextDecoder().decode(content)) as object), id };
     }
   }
   throw new WebhookError("webhook-signature does not match");

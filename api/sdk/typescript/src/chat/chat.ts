@@ -1,4 +1,4 @@
-import { hasCode, isRefusal } from "../error.js";
+import { type QuorateError, hasCode, isRefusal } from "../error.js";
 import type { FeedEvent, FeedEvents } from "../events.js";
 import { Feed } from "./feed.js";
 import type { Files } from "../client/files.js";
@@ -29,7 +29,10 @@ export interface ChatOptions extends QuorateOptions {
   messagesMax?: number;
 }
 
-/** The connection status. It is `closed` before the first sign-in or `resume()`, and after `close()`. */
+/**
+ * The connection status. It is `closed` before the first sign-in or `resume()`, after `close()`, and after a
+ * suspension.
+ */
 export type ChatStatus = "closed" | "signed-out" | "connecting" | "online";
 
 const OVERVIEW_PAGE = 200;
@@ -62,6 +65,7 @@ export class Chat extends Store {
   #invitationsRequestId = 0;
   #watched: readonly string[] = [];
   #status: ChatStatus = "closed";
+  #suspension: QuorateError | undefined;
   #feed: Feed | undefined;
   /** The number of failures since the last successful connection. */
   #failures = 0;
@@ -79,11 +83,22 @@ export class Chat extends Store {
     this.quorate = quorate;
     this.#roomsMax = roomsMax;
     this.#people = new People(quorate, changed);
-    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed });
+    const senderChanged = (id: number) => {
+      this.#people.forget(id);
+    };
+    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderChanged });
   }
 
   get status(): ChatStatus {
     return this.#status;
+  }
+
+  /**
+   * The error that closed the chat because the user is suspended. The session stays, so `resume()` succeeds once the
+   * suspension has ended.
+   */
+  get suspension(): QuorateError | undefined {
+    return this.#suspension;
   }
 
   /** The signed-in user. */
@@ -281,6 +296,10 @@ export class Chat extends Store {
           this.#stop("signed-out");
           throw error;
         }
+        if (isRefusal(error) && error.cause === "suspended") {
+          this.#stop("closed", error);
+          throw error;
+        }
         if (isRefusal(error) && !isReady) {
           throw error;
         }
@@ -362,7 +381,7 @@ export class Chat extends Store {
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
-          this.#me = { ...this.#me, user: event.data.user };
+          this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
         }
         this.#people.apply(event.data);
         break;
@@ -390,7 +409,7 @@ export class Chat extends Store {
     }
   }
 
-  #stop(status: ChatStatus): void {
+  #stop(status: ChatStatus, suspension?: QuorateError): void {
     this.#running.abort();
     this.#feed = undefined;
     this.#invitationsRequestId += 1;
@@ -399,6 +418,8 @@ export class Chat extends Store {
       this.#people.clear();
       this.#invitations = [];
       this.#me = { user: "", id: -1, role: "user" };
+      this.#suspension = suspension;
+      this.#changes.add(this);
       this.#setStatus(status);
     });
   }

@@ -54,7 +54,7 @@ export class Feed {
 
   /**
    * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
-   * signed out.
+   * signed out or suspended.
    */
   async run(signal: AbortSignal): Promise<void> {
     const reconnect = () => {

@@ -64,6 +64,14 @@ export class People {
     this.#changed();
   }
 
+  /** Drops a user's profile, so that its next use loads it again. */
+  forget(id: number): void {
+    if (this.#profiles.get(id)?.user) {
+      this.#profiles.delete(id);
+      this.#changed();
+    }
+  }
+
   /** Forgets which users were not found. The policy may have hidden them until they shared a room with the user. */
   forgetMissing(): void {
     const missing = [...this.#profiles.values()].filter(({ user, isStale }) => user === undefined && !isStale);

@@ -1,14 +1,20 @@
-import type { FeedEvent } from "../events.js";
-import type { Draft, RoomMessage, CurrentUser } from "./message.js";
+import type { BodyOf, ResponseOf } from "../client/calls.js";
+import type { EventOf, FeedEvent } from "../events.js";
+import { type ContentEvent, type Draft, type RoomMessage, type CurrentUser, ERASED_NAME } from "./message.js";
 import { Outbox } from "./outbox.js";
+import { paginate } from "../client/paginate.js";
 import type { Quorate } from "../client/quorate.js";
 import { Receipts } from "./receipts.js";
+import { Rereader, mayHideRemoval } from "./removals.js";
 import { type ChangeBatcher, Store, evictUnwatched } from "../util/store.js";
 import { withEdit, withMessage, withRead, withRoom } from "./summary.js";
 import { Thread } from "./thread.js";
 import { type Page, Timeline } from "./timeline.js";
-import type { Pin, Summary } from "../types.js";
+import type { Message, Pin, Summary } from "../types.js";
 import { TypingReporter, TypingUsers } from "./typing.js";
+
+export type Posting = Pick<BodyOf<"patch", "/v1/rooms/{room}">, "send" | "slow_ms">;
+export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"][number];
 
 /** The parts of the `Chat` that a room needs. */
 export interface RoomContext {
@@ -20,6 +26,8 @@ export interface RoomContext {
   summaryChanged(): void;
   /** Called when the room starts loading messages. */
   loadStarted(room: Room): void;
+  /** Called when the sender of a message turns out to be erased. */
+  senderChanged(id: number): void;
 }
 
 interface PageStart {
@@ -41,6 +49,7 @@ export class Room extends Store {
   readonly #typingUsers: TypingUsers;
   readonly #typing: TypingReporter;
   readonly #receipts: Receipts;
+  readonly #rereader: Rereader;
   readonly #threads = new Map<number, Thread>();
   #summary: Summary;
   #messages: readonly RoomMessage[] | undefined;
@@ -77,6 +86,9 @@ export class Room extends Store {
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
+    this.#rereader = new Rereader(quorate, summary.room, (messages) => {
+      this.#applyReread(messages);
+    });
   }
 
   /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
@@ -86,6 +98,12 @@ export class Room extends Store {
 
   get title(): string {
     return this.#summary.title ?? this.peer ?? this.name;
+  }
+
+  /** False if the room is read-only for the user, who can then neither send nor edit. */
+  get maySend(): boolean {
+    const { send, role } = this.#summary;
+    return send !== "moderators" || role !== "member" || this.#context.me().role === "admin";
   }
 
   /** How many messages the user has not read. */
@@ -250,6 +268,30 @@ export class Room extends Store {
     return this.#receipts.load();
   }
 
+  /** Sets who may send, and the wait of slow mode (0 turns it off). For owners and moderators. */
+  async setPosting(posting: Posting): Promise<void> {
+    await this.#context.quorate.patch("/v1/rooms/{room}", { path: { room: this.name }, body: posting });
+  }
+
+  /** Reports a message to the admins and the room's moderators. */
+  async report(seq: number, reason: string): Promise<void> {
+    const path = { room: this.name, seq };
+    await this.#context.quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
+  }
+
+  /** Yields the room's open reports. For owners and moderators. */
+  reports(): AsyncGenerator<RoomReport, void> {
+    return paginate(
+      (query) => this.#context.quorate.get("/v1/rooms/{room}/reports", { path: { room: this.name }, query }),
+      ({ reports }) => reports,
+    );
+  }
+
+  /** Takes a report off the room's list. It stays open for the admins. */
+  async dismissReport(report: number): Promise<void> {
+    await this.#context.quorate.delete("/v1/rooms/{room}/reports/{report}", { path: { room: this.name, report } });
+  }
+
   /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true): Promise<void> {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
@@ -285,6 +327,7 @@ export class Room extends Store {
   connected(): void {
     void this.#outbox.send();
     void this.#receipts.flush();
+    void this.#rereader.flush();
   }
 
   /**
@@ -324,11 +367,12 @@ export class Room extends Store {
   end(): void {
     this.#outbox.end();
     this.#receipts.end();
+    this.#rereader.end();
     this.#typingUsers.clear();
   }
 
   /** @internal Applies a feed event for this room. */
-  apply(event: FeedEvent): void {
+  apply(event: FeedEvent | ContentEvent): void {
     const me = this.#context.me();
     switch (event.event) {
       case "message":
@@ -340,6 +384,10 @@ export class Room extends Store {
         break;
       case "edit":
       case "redact":
+      case "reread":
+        if (event.event !== "reread" && this.#needsReread(event)) {
+          this.#rereader.add(event.data.seq);
+        }
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
@@ -375,6 +423,27 @@ export class Room extends Store {
     for (const thread of this.#threads.values()) {
       thread.apply(event);
     }
+  }
+
+  #needsReread(event: EventOf<"edit"> | EventOf<"redact">): boolean {
+    const { seq } = event.data;
+    const views = [this.#timeline, ...this.#threads.values()];
+    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))];
+    // A page that is loading may hold the message as it was before the event.
+    return (
+      views.some(({ isLoading }) => isLoading) || known.some((one) => one?.seq === seq && mayHideRemoval(one, event))
+    );
+  }
+
+  #applyReread(messages: readonly Message[]): void {
+    this.#context.changes.batch(() => {
+      for (const data of messages) {
+        this.apply({ event: "reread", data });
+        if (data.sender === ERASED_NAME && data.sender_id !== undefined) {
+          this.#context.senderChanged(data.sender_id);
+        }
+      }
+    });
   }
 
   async #load(pageKey: string, join: "replace" | "before" | "after", start: PageStart): Promise<void> {

@@ -15,6 +15,7 @@ export interface RoomsContext {
   me(): CurrentUser;
   /** Called when the room list, or data shown in it, has changed. */
   changed(): void;
+  senderChanged(id: number): void;
 }
 
 /** Unread totals. `rooms` and `unread` exclude muted rooms; `mentions` includes them. */
@@ -49,6 +50,9 @@ export class Rooms {
       me: () => context.me(),
       summaryChanged: () => {
         this.#changed();
+      },
+      senderChanged: (id) => {
+        context.senderChanged(id);
       },
       loadStarted: (room) => {
         this.#loadStarted(room);

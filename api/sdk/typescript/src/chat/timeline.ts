@@ -1,16 +1,17 @@
 import type { EventOf } from "../events.js";
 import {
+  type ContentEvent,
   type LoadedMessage,
   type CurrentUser,
   type StoredMessage,
   applyReply,
-  applyEdit,
+  applyContent,
   applyReaction,
   applyRedaction,
   toStored,
 } from "./message.js";
 
-export type MessageEvent = EventOf<"message"> | EventOf<"edit"> | EventOf<"redact"> | EventOf<"reaction">;
+export type MessageEvent = EventOf<"message"> | ContentEvent | EventOf<"reaction">;
 
 export interface Page {
   readonly messages: readonly LoadedMessage[];
@@ -54,6 +55,10 @@ export class Timeline {
 
   get isLoading(): boolean {
     return this.#loading !== undefined;
+  }
+
+  find(seq: number): StoredMessage | undefined {
+    return this.#messages.find((message) => message.seq === seq);
   }
 
   unload(): void {
@@ -135,7 +140,8 @@ export class Timeline {
         this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
+      case "reread":
+        this.#replace(event.data.seq, (message) => applyContent(message, event));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));

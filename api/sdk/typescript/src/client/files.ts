@@ -1,3 +1,4 @@
+import type { CallOptions } from "./calls.js";
 import type { Quorate } from "./quorate.js";
 import type { components } from "../schema.js";
 import { runCallback } from "../util/store.js";
@@ -97,6 +98,12 @@ export class Files {
       pixels === undefined ? "" : `&${side}=${pixels}`,
     );
     return this.#quorate.node + path + size.join("");
+  }
+
+  /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
+  async delete(id: string, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.delete("/v1/files/{file}", { ...options, path: { file: id } });
+    this.#links.delete(id);
   }
 
   #requestLink(id: string): Link {

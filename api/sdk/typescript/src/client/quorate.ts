@@ -1,5 +1,7 @@
+import { Admin } from "./admin.js";
 import type { ResponseOf, AnyInput, Inputs, Method, Path } from "./calls.js";
 import { hasCode } from "../error.js";
+import { type ExportOptions, exportUser } from "./export.js";
 import { Files } from "./files.js";
 import { Nodes } from "./nodes.js";
 import { Notifications } from "./notifications.js";
@@ -66,6 +68,7 @@ const WITHOUT_KEY: readonly string[] = [
  * starts, is renewed, or ends.
  */
 export class Quorate extends Store {
+  readonly admin: Admin = new Admin(this);
   readonly files: Files = new Files(this);
   readonly notifications: Notifications = new Notifications(this);
   readonly #options: QuorateOptions;
@@ -175,6 +178,14 @@ export class Quorate extends Store {
   /** Finds messages in the user's rooms by words and "phrases". */
   search(words: string, options: SearchOptions = {}): Promise<SearchPage> {
     return search(this, words, options);
+  }
+
+  /**
+   * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
+   * incomplete.
+   */
+  exportUser(user: string, options: ExportOptions = {}): Promise<ReadableStream<Uint8Array>> {
+    return exportUser(this, user, options);
   }
 
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */

@@ -124,7 +124,7 @@ export class Transport {
       if (pauseMs >= leftMs) {
         throw new QuorateError({
           ...last,
-          detail: last.cause === "quota" ? last.detail : `no answer within ${deadlineMs / 1000} s: ${last.detail}`,
+          detail: `no answer within ${deadlineMs / 1000} s: ${last.detail}`,
           outcome: uncertain ? "unknown" : "not_applied",
         });
       }
@@ -156,6 +156,11 @@ export class Transport {
       }
       const { problem, retryAfterMs } = outcome.retry;
       uncertain ||= outcome.retry.uncertain;
+      // An error with a cause is no failure of the node. Wait only for a quota that ends before the deadline.
+      if (problem.cause !== undefined && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
+        this.#nodes.succeeded(node);
+        throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || undefined);
+      }
       // Prefer an error from a running node to a connection error, because it is more informative.
       if (problem.code !== undefined || last.code === undefined) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };

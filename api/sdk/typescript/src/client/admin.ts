@@ -1,0 +1,73 @@
+import type { BodyOf, CallOptions, ResponseOf } from "./calls.js";
+import { paginate } from "./paginate.js";
+import type { Quorate } from "./quorate.js";
+
+export type Policy = ResponseOf<"get", "/v1/policy">;
+export type PolicyChange = BodyOf<"patch", "/v1/policy">;
+export type Suspension = ResponseOf<"get", "/v1/suspensions">["suspensions"][number];
+export type Erasure = ResponseOf<"get", "/v1/erasures">["erasures"][number];
+
+export interface SuspensionTerms {
+  /** The user sees the reason. */
+  reason: string;
+  /** A `Date` or an RFC 3339 timestamp. Default: until the suspension is lifted. */
+  until?: Date | string;
+}
+
+export interface EraseOptions extends CallOptions {
+  /** The user's id. It is needed if the account is already deleted. */
+  id?: number;
+}
+
+/** The policy, guests, suspensions and erasures. Only admins may use these calls. */
+export class Admin {
+  readonly #quorate: Quorate;
+
+  /** @internal */
+  constructor(quorate: Quorate) {
+    this.#quorate = quorate;
+  }
+
+  policy(options: CallOptions = {}): Promise<Policy> {
+    return this.#quorate.get("/v1/policy", options);
+  }
+
+  /** Changes the given values and keeps the others. */
+  updatePolicy(change: PolicyChange, options: CallOptions = {}): Promise<Policy> {
+    return this.#quorate.patch("/v1/policy", { ...options, body: change });
+  }
+
+  async setGuest(user: string, guest: boolean, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
+  }
+
+  /** Pauses all that acts in the user's name. */
+  async suspend(user: string, { reason, until }: SuspensionTerms, options: CallOptions = {}): Promise<void> {
+    const body = { reason, until: until instanceof Date ? until.toISOString() : until };
+    await this.#quorate.put("/v1/users/{user}/suspension", { ...options, path: { user }, body });
+  }
+
+  async unsuspend(user: string, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.delete("/v1/users/{user}/suspension", { ...options, path: { user } });
+  }
+
+  suspensions(options: CallOptions = {}): AsyncGenerator<Suspension, void> {
+    return paginate(
+      (query) => this.#quorate.get("/v1/suspensions", { ...options, query }),
+      ({ suspensions }) => suspensions,
+    );
+  }
+
+  /** Starts to remove the user and all that they made. `erasures()` shows the progress. */
+  async erase(user: string, { id, ...options }: EraseOptions = {}): Promise<void> {
+    await this.#quorate.delete("/v1/users/{user}", { ...options, path: { user }, query: { erase: "true", id } });
+  }
+
+  /** Yields the running and the finished erasures. A finished one has `done_at`. */
+  erasures(options: CallOptions = {}): AsyncGenerator<Erasure, void> {
+    return paginate(
+      (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
+      ({ erasures }) => erasures,
+    );
+  }
+}

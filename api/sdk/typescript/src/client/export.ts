@@ -1,0 +1,37 @@
+import { QuorateError } from "../error.js";
+import { pathOf } from "./path.js";
+import type { Quorate } from "./quorate.js";
+
+export interface ExportOptions {
+  signal?: AbortSignal;
+}
+
+/**
+ * Opens the export of a user. Unlike a download it has no limit on silence, because a node may search for long before
+ * it has more to send.
+ */
+export async function exportUser(
+  quorate: Quorate,
+  user: string,
+  { signal = new AbortController().signal }: ExportOptions,
+): Promise<ReadableStream<Uint8Array>> {
+  const stream = await quorate.openStream(pathOf("/v1/users/{user}/export", { user }), signal);
+  return new ReadableStream<Uint8Array>({
+    async pull(zip) {
+      const { value } = await stream.chunks.read().catch((error: unknown) => {
+        stream.close();
+        signal.throwIfAborted();
+        throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
+      });
+      if (value) {
+        zip.enqueue(value);
+      } else {
+        stream.close();
+        zip.close();
+      }
+    },
+    cancel() {
+      stream.close();
+    },
+  });
+}

@@ -1,0 +1,12 @@
+/** Yields all entries of a paginated list. */
+export async function* paginate<Page extends { next_cursor?: string }, T>(
+  read: (query: { cursor?: string; limit: number }) => Promise<Page>,
+  entriesOf: (page: Page) => readonly T[],
+): AsyncGenerator<T, void> {
+  let cursor: string | undefined;
+  do {
+    const page = await read({ cursor, limit: 500 });
+    yield* entriesOf(page);
+    cursor = page.next_cursor;
+  } while (cursor !== undefined);
+}

@@ -1,0 +1,23 @@
+import type { QuorateError } from "@quorate/client";
+import type { VNode } from "preact";
+import { errorText } from "../chat.js";
+import { signOut } from "./settings.js";
+import { t } from "../texts.js";
+
+/** Replaces the chat while the user is suspended. */
+export function Suspended({ error, retry }: { error: QuorateError; retry: () => void }): VNode {
+  return (
+    <main class="sign-in">
+      <form>
+        <h1>Quorate</h1>
+        <p role="alert">{errorText(error)}</p>
+        <button class="main" type="button" onClick={retry}>
+          {t.retry}
+        </button>
+        <button type="button" onClick={signOut}>
+          {t.signOut}
+        </button>
+      </form>
+    </main>
+  );
+}
