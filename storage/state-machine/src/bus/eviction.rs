@@ -1,4 +1,4 @@
-//! Ends the locks and candidacies of a user who is suspended or erased.
+//! Ends the locks, waits for locks and candidacies of a user who is suspended or erased.
 //!
 //! They have no index by user, so all locks and elections are searched, in bounded steps. The first step is usually the
 //! only one. The leader proposes the others ([`crate::accounts::cleanup`]).
@@ -10,7 +10,7 @@ use crate::bus::locks::{self, SharerRow};
 use crate::engine::apply::Context;
 use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{LockRow, Row};
+use crate::engine::rows::{LockRow, Row, WaiterRow};
 use crate::engine::view::View;
 use crate::ids::UserId;
 
@@ -54,6 +54,7 @@ fn step<V: View>(context: &mut Context<'_, V>, user: UserId, from: &[u8]) -> Res
         context.next_revision();
         match key {
             Key::Lock(at::Lock { lock }) | Key::Sharer(at::Sharer { lock, .. }) => locks::evict(context, lock, user)?,
+            Key::Waiter(at::Waiter { lock, since }) => locks::expire_waiter(context, lock, since)?,
             Key::Candidate(key) => elections::evict(context, key)?,
             _ => {}
         }
@@ -65,6 +66,7 @@ fn step<V: View>(context: &mut Context<'_, V>, user: UserId, from: &[u8]) -> Res
 fn holder(key: Key<'_>, value: &[u8]) -> Result<Option<UserId>, Fatal> {
     Ok(match key {
         Key::Lock(_) => LockRow::from_bytes(value)?.holder.map(|holder| holder.caller),
+        Key::Waiter(_) => Some(WaiterRow::from_bytes(value)?.caller),
         Key::Sharer(_) => Some(SharerRow::from_bytes(value)?.holder.caller),
         Key::Candidate(_) => Some(CandidateRow::from_bytes(value)?.caller),
         _ => None,
