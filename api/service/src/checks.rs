@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use crate::auth::token::hex_digest;
 use crate::error::{Cause, Error, Kind};
 use crate::outgoing::signature::Signer;
-use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, deadline_with_slack};
+use crate::replica::{Level, SharedReplica};
 use crate::service::Service;
 
 /// A check's response may be this much larger than the request. A larger one counts as a failure.
@@ -137,17 +137,14 @@ async fn plan(
     };
     question.idempotency_key = envelope.idempotency.as_ref().map(|idempotency| idempotency.key.clone());
     question.now_ms = service.replica.status().elapsed_ms;
-    let options = ReadOptions {
+    let planned = service.query(
+        path_and_query,
+        &envelope.caller,
+        question,
+        Level::Linearizable,
         deadline,
-        level: Level::Linearizable,
-        min_position: None,
-    };
-    let asked = service.replica.ask(envelope.caller.clone(), question, options);
-    let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
-        .await
-        .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
-        .map_err(|error| Error::from_replica(error, true, path_and_query))?;
-    answered.answer.map_err(Error::refused)
+    );
+    planned.await?.map_err(Error::refused)
 }
 
 /// Returns the request for the checks, and the command's text for each message in it. A message that is already stored

@@ -4,8 +4,10 @@
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{
     AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, Query, QueryResult,
-    SpaceId, TypedCommand, TypedQuery,
+    Rejection, SpaceId, TypedCommand, TypedQuery,
 };
+
+use std::time::Instant;
 
 use crate::admission::budget::Share;
 use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, query_of};
@@ -185,6 +187,29 @@ impl Service {
             Err(large) => Box::pin(self.read_large(request, query, large, options)).await?,
         };
         self.accept(context, answered, share)
+    }
+
+    /// Runs a small query for the node itself, without the limits and the audit of a client's read. The inner error is the
+    /// query's refusal.
+    pub async fn query<Q: TypedQuery>(
+        &self,
+        path_and_query: &str,
+        caller: &Caller,
+        question: Q,
+        level: Level,
+        deadline: Instant,
+    ) -> Result<Result<Q::Answer, Rejection>, Error> {
+        let options = ReadOptions {
+            deadline,
+            level,
+            min_position: None,
+        };
+        let asked = self.replica.ask(caller.clone(), question, options);
+        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
+            .map_err(|error| Error::from_replica(error, true, path_and_query))?;
+        Ok(answered.answer)
     }
 
     /// Like `read`, but never waits for a permit. Returns `None` if the result is large.

@@ -7,7 +7,7 @@ use quorate_service::admission::offload::Offload;
 use quorate_service::context::Request;
 use quorate_service::dispatch::{Committed, Read};
 use quorate_service::names::refusal;
-use quorate_service::replica::{Level, ReadOptions, ReplicaError, deadline_with_slack};
+use quorate_service::replica::Level;
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{Caller, Code, Command, TypedCommand, TypedQuery};
 
@@ -109,19 +109,14 @@ impl Call {
         if let Err(problem) = self.authenticate(&caller, deadline).await {
             return Err(if problem.is_unauthenticated() { refused } else { problem });
         }
-        let options = ReadOptions {
+        let found = self.app.query(
+            self.path_and_query(),
+            &Caller::Root,
+            existing,
+            Level::Linearizable,
             deadline,
-            level: Level::Linearizable,
-            min_position: None,
-        };
-        let answered = tokio::time::timeout_at(
-            deadline_with_slack(deadline),
-            self.app.replica.ask(Caller::Root, existing, options),
-        )
-        .await
-        .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
-        .map_err(|error| Problem::from_replica(error, true, self.path_and_query()))?;
-        match answered.answer {
+        );
+        match found.await? {
             Err(rejection) if rejection.code == Code::NotFound => Err(refused),
             _ => Ok(()),
         }

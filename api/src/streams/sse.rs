@@ -3,10 +3,12 @@
 use bytes::BytesMut;
 use quorate_client::wire;
 use quorate_service::sync::hub::FRAME_BYTES;
+use quorate_state_machine::accounts::erasure::ERASED_NAME;
 use quorate_state_machine::{EventBody, FieldValue, Message, Position, Revision, Room, RoomChange, RoomChangeBody};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use crate::render::files;
 use crate::render::time::format_ms;
 use crate::render::{message, views};
 
@@ -138,7 +140,9 @@ pub(crate) fn encoded_frame(frames: &mut BytesMut, event: &str, id: Option<Posit
 
 /// Returns the data of an `edit` event: the revision of the edit, and the current content of the message.
 fn edited(rev: Revision, message: Message) -> wire::Edited {
+    let files = Some(files::of_message(&message.files.0)).filter(|files| files.iter().any(|file| file.removed));
     wire::Edited {
+        files: files.unwrap_or_default(),
         room: message.room,
         seq: message.seq.0,
         rev: rev.0,
@@ -154,5 +158,6 @@ fn redacted(rev: Revision, message: Message) -> wire::Redacted {
         seq: message.seq.0,
         rev: rev.0,
         redacted_at: message.redacted_at_ms.map(format_ms),
+        sender: Some(message.sender).filter(|sender| sender == ERASED_NAME),
     }
 }

@@ -112,8 +112,13 @@ impl<S: StateStore> NodeCore<S> {
                 return false;
             }
         };
-        let answer = self.propose_own(step.into()).await;
-        // Pause for as long as the step took, so that other writes have the log to themselves half of the time.
+        self.take_step(step.into(), began).await
+    }
+
+    /// Proposes one step of long work, and returns whether more is ready. It then pauses for as long as the step took, up
+    /// to a second, so that other writes have the log to themselves half of the time.
+    async fn take_step(&self, step: Command, began: Instant) -> bool {
+        let answer = self.propose_own(step).await;
         tokio::time::sleep(began.elapsed().min(POLL_INTERVAL)).await;
         matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))))
     }
@@ -134,8 +139,7 @@ impl<S: StateStore> NodeCore<S> {
                 return false;
             }
         }
-        let answer = self.propose_own(ContinueCleanup::default().into()).await;
-        matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))))
+        self.take_step(ContinueCleanup::default().into(), Instant::now()).await
     }
 
     async fn trim_rooms(&self) {

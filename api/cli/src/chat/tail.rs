@@ -134,6 +134,7 @@ mod tests {
             text: Some("a\n\u{1b}b".into()),
             edited_at: Some("2026-01-02T03:04:05.678Z".into()),
             mentions: None,
+            files: Vec::new(),
         };
         assert_eq!(
             edited_line(&edited),
@@ -153,6 +154,7 @@ mod tests {
             "     7  2026-01-02 03:04:05  ** edited: (redacted since)"
         );
         let redacted = Redacted {
+            sender: None,
             room: "r".into(),
             seq: 7,
             rev: 9,

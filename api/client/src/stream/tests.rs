@@ -107,6 +107,7 @@ async fn edits_and_redactions_are_events_of_their_own() {
     let mut stream = client.stream("r", StreamFrom::Now).unwrap();
     let edited = |seq, rev, text: Option<&str>, at: Option<&str>| {
         EventBody::Edited(Box::new(Edited {
+            files: Vec::new(),
             room: "r".into(),
             seq,
             rev,

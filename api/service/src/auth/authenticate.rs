@@ -7,14 +7,14 @@ use std::time::Instant;
 
 use quorate_state_machine::policy::GetPolicy;
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
-use quorate_state_machine::{Caller, Code, Me, Rejection, TypedQuery, UserRole, WhoAmI};
+use quorate_state_machine::{Caller, Code, Me, UserRole, WhoAmI};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::admission::concurrency::{Class, Permit};
 use crate::admission::rate_key::RateKey;
 use crate::context::Request;
 use crate::error::Error;
-use crate::replica::{Level, ReadOptions, ReplicaError, deadline_with_slack};
+use crate::replica::{Level, ReadOptions};
 use crate::service::Service;
 
 impl Service {
@@ -46,7 +46,7 @@ impl Service {
         deadline: Instant,
     ) -> Result<(), Error> {
         let policy = self.query(
-            request,
+            request.path_and_query(),
             &Caller::Root,
             GetPolicy::default(),
             Level::Linearizable,
@@ -67,13 +67,22 @@ impl Service {
         names: CheckSignUpNames,
         deadline: Instant,
     ) -> Result<(), Error> {
-        let checked = self.query(request, &Caller::Root, names, Level::Linearizable, deadline);
+        let checked = self.query(
+            request.path_and_query(),
+            &Caller::Root,
+            names,
+            Level::Linearizable,
+            deadline,
+        );
         checked.await?.map_err(Error::refused)
     }
 
     async fn identify(&self, request: &dyn Request, caller: &Caller, deadline: Instant) -> Result<Me, Error> {
         for level in [Level::Present, Level::Linearizable] {
-            match self.query(request, caller, WhoAmI, level, deadline).await? {
+            match self
+                .query(request.path_and_query(), caller, WhoAmI, level, deadline)
+                .await?
+            {
                 Err(rejection) if rejection.code == Code::Unauthenticated => {}
                 // The suspension may have been lifted.
                 Err(_) if level == Level::Present => {}
@@ -81,27 +90,6 @@ impl Service {
             }
         }
         Err(Error::unauthenticated("there is no such user or session"))
-    }
-
-    async fn query<Q: TypedQuery>(
-        &self,
-        request: &dyn Request,
-        caller: &Caller,
-        question: Q,
-        level: Level,
-        deadline: Instant,
-    ) -> Result<Result<Q::Answer, Rejection>, Error> {
-        let options = ReadOptions {
-            deadline,
-            level,
-            min_position: None,
-        };
-        let asked = self.replica.ask(caller.clone(), question, options);
-        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
-            .await
-            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
-            .map_err(|error| Error::from_replica(error, true, request.path_and_query()))?;
-        Ok(answered.answer)
     }
 
     /// Returns the rate limit bucket of a request, or `None` for root, which is not limited.

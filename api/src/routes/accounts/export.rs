@@ -144,6 +144,10 @@ impl Export {
 
     fn write(&self, zip: &mut Zip) -> Result<(), Failure> {
         let options = SimpleFileOptions::default().compression_level(Some(1)).large_file(true);
+        let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+        let [month, day, hour, minute] = [now.month(), now.day(), now.hour(), now.minute()].map(i8::unsigned_abs);
+        let now = zip::DateTime::from_date_and_time(now.year().unsigned_abs(), month, day, hour, minute, 0);
+        let options = options.last_modified_time(now.unwrap_or_default());
         zip.start_file("user.json", options)?;
         zip.write_all(&self.account()?.finish())?;
         zip.start_file("rooms.jsonl", options)?;

@@ -16,6 +16,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
+use quorate_state_machine::entity::Posting;
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
 use quorate_storage::state::inspect_checkpoint;
 use serde_json::{Value, json};
@@ -209,6 +210,13 @@ impl Target<'_> {
                 Join::Invite => "invite",
             };
             self.client.update_room(self.name, &json!({ "join": join })).await?;
+        }
+        let posting = old.posting.0;
+        if posting != Posting::default() {
+            let send = format!("{:?}", posting.send).to_lowercase();
+            self.client
+                .update_room(self.name, &json!({ "send": send, "slow_ms": posting.slow_ms }))
+                .await?;
         }
         Ok(())
     }

@@ -103,8 +103,11 @@ impl Rules for EraseUser {
         }
         context.check_conditions(account.as_ref().map(|row| row.rev))?;
         let before = context.read().row(at::Erasure { user })?;
-        if before.as_ref().is_some_and(|row| row.done_at_ms.is_none()) {
-            return Ok(Applied::new(Changed));
+        if let Some(running) = before.as_ref().filter(|row| row.done_at_ms.is_none()) {
+            return match running.names.contains(&self.user) {
+                true => Ok(Applied::new(Changed)),
+                false => Err(ModerationRefusal::ErasureRunning.into()),
+            };
         }
         let row = ErasureRow {
             names: match &account {

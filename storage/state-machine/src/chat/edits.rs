@@ -201,7 +201,8 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
         text: before,
         at_ms: row.edited_at_ms.unwrap_or(row.sent_at_ms),
     };
-    let rev = row.rev;
+    // The first text is always stored under the revision of the send, even if the message was amended since.
+    let rev = if number == 1 { row.head.created_rev } else { row.rev };
     context.put(at::MessageRevision { room, seq, rev }, &revision);
     if let Some(called) = called {
         let thread = row.thread.0;
@@ -259,16 +260,16 @@ pub(crate) fn store_redacted<V: View>(
     context.emit_and_record(room, EventBody::Redacted { seq })
 }
 
-/// Stores a message from which the store itself has removed a name or a file, and reports it as edited. The message
-/// keeps its revision, under which its next edit stores the current text.
+/// Stores a message from which the store itself has removed a name or a file, and reports it as edited.
 pub(crate) fn store_amended<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     seq: Seq,
-    row: &MessageRow,
+    mut row: MessageRow,
 ) -> Result<(), Fatal> {
     context.next_revision();
-    context.put(at::Message { room, seq }, row);
+    row.rev = context.rev;
+    context.put(at::Message { room, seq }, &row);
     context.emit_and_record(room, EventBody::Edited { seq })
 }
 

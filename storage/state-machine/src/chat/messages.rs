@@ -423,7 +423,7 @@ fn send_one<V: View>(
         thread: message.thread,
         mentions: Since(called.text),
         count: tail.count,
-        files: Since(files::add_references(context, room, &message.files.0, forwarded)?),
+        files: Since(files::add_references(context, room, seq, &message.files.0, forwarded)?),
     };
     let texts = [&row.text, &row.attributes, &row.client_id, &row.mentions.0];
     *sent_bytes += texts.into_iter().flatten().map(String::len).sum::<usize>() + row.files.0.len();

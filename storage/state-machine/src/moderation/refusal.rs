@@ -24,6 +24,7 @@ pub enum ModerationRefusal {
     FileOfAnother,
     ReservedName,
     LookAlikeName,
+    ErasureRunning,
 }
 
 impl ModerationRefusal {
@@ -31,7 +32,9 @@ impl ModerationRefusal {
         match self {
             Self::Suspended { .. } | Self::ReadOnly { .. } | Self::FileOfAnother => Code::Forbidden,
             Self::NotSuspended { .. } | Self::NoCheck { .. } | Self::NoUserWithId { .. } => Code::NotFound,
-            Self::SuspendedAdmin | Self::PostingInDirectRoom | Self::TooManyChecks { .. } => Code::Conflict,
+            Self::SuspendedAdmin | Self::ErasureRunning | Self::PostingInDirectRoom | Self::TooManyChecks { .. } => {
+                Code::Conflict
+            }
             Self::SuspensionEndsInPast | Self::ReservedName | Self::LookAlikeName => Code::Invalid,
             Self::SlowMode { .. } => Code::RateLimited,
         }
@@ -72,6 +75,9 @@ impl ModerationRefusal {
             Self::TooManyChecks { checks_max } => format!("the store has reached the limit of {checks_max} checks"),
             Self::NoUserWithId { user, id } => format!("no user \"{user}\" has or had the id {id}"),
             Self::FileOfAnother => "only the user who uploaded a file, admins and root may delete it".to_owned(),
+            Self::ErasureRunning => {
+                "this user is being erased under another name: repeat the request when that is done".to_owned()
+            }
             Self::ReservedName => "this name is reserved for the staff: choose another".to_owned(),
             Self::LookAlikeName => "this name looks like that of another user: choose another".to_owned(),
         }

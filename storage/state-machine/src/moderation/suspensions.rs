@@ -20,6 +20,7 @@ use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::moderation::former_accounts;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::{fields, names};
 
@@ -103,6 +104,11 @@ impl Rules for SuspendUser {
         context.check_conditions(before.map(|row| row.rev))?;
         let Some(terms) = self.terms else {
             set(context, user, None)?;
+            for former in former_accounts::predecessors(&context.read(), user)? {
+                if context.read().row(at::User { user: former })?.is_none() {
+                    set(context, former, None)?;
+                }
+            }
             return Ok(Applied::new(Changed));
         };
         // An admin could lift the suspension through a session that they have opened for another admin.
@@ -173,15 +179,11 @@ pub(crate) fn forget_reason<V: View>(context: &mut Context<'_, V>, user: UserId)
     Ok(())
 }
 
-/// Suspends a new user if the earlier account `former` with that name or identity is suspended. The suspension of a
-/// deleted account moves, so that lifting it ends it for good.
+/// Suspends a new user if the earlier account `former` with that name or identity is suspended.
 pub(crate) fn inherit<V: View>(context: &mut Context<'_, V>, former: UserId, user: UserId) -> Result<(), Fatal> {
     let Some(row) = context.read().row(at::Suspension { user: former })? else {
         return Ok(());
     };
-    if context.read().row(at::User { user: former })?.is_none() {
-        set(context, former, None)?;
-    }
     set(context, user, Some(&row))?;
     forget_reason(context, user)
 }

@@ -52,6 +52,9 @@ pub struct Edited {
     /// The users that the message currently mentions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mentions: Option<Mentions>,
+    /// The message's files, if one of them was deleted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<crate::wire::File>,
 }
 
 /// The `redact` event of a stream.
@@ -62,6 +65,9 @@ pub struct Redacted {
     pub rev: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redacted_at: Option<String>,
+    /// The name that replaces the sender's, if the sender was erased.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sender: Option<String>,
 }
 
 impl Client {

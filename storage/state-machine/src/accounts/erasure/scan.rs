@@ -24,15 +24,15 @@ const ROWS_PER_STEP_MAX: usize = 8192;
 const ROWS_AT_ONCE: usize = 64;
 /// The maximum number of rows that one step changes.
 const CHANGES_PER_STEP_MAX: usize = 16;
-/// How long after its start a scan waits for an audit record to reach the audit files, before it leaves the record.
+/// How long a scan waits for audit records to reach the audit files. It then leaves those that have not.
 const AUDIT_WAIT_MS: u64 = 60_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct ErasureScanRow {
     users: Vec<UserId>,
-    /// The start of the scan on the replicated clock.
-    began_ms: u64,
+    /// When the scan reached its current group, on the replicated clock.
+    group_began_ms: u64,
     next: Cursor,
 }
 
@@ -104,13 +104,20 @@ fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
             group: 0,
             key: Vec::new(),
         };
-        let began_ms = context.now_ms();
-        context.put_invisible(at::ErasureScan {}, &ErasureScanRow { users, began_ms, next });
+        let group_began_ms = context.now_ms();
+        context.put_invisible(
+            at::ErasureScan {},
+            &ErasureScanRow {
+                users,
+                group_began_ms,
+                next,
+            },
+        );
     }
     Ok(())
 }
 
-fn apply_step<V: View>(context: &mut Context<'_, V>, scan: ErasureScanRow, step: Step) -> Result<(), Stop> {
+fn apply_step<V: View>(context: &mut Context<'_, V>, mut scan: ErasureScanRow, step: Step) -> Result<(), Stop> {
     let mut targets = Targets::read(&context.read(), &scan.users)?;
     for bytes in &step.keys {
         // The row may have changed since the leader read it.
@@ -123,7 +130,11 @@ fn apply_step<V: View>(context: &mut Context<'_, V>, scan: ErasureScanRow, step:
     }
     targets.store_counts(context);
     if (step.to.group as usize) < traces::groups().len() {
-        context.put_invisible(at::ErasureScan {}, &ErasureScanRow { next: step.to, ..scan });
+        if step.to.group != scan.next.group {
+            scan.group_began_ms = context.now_ms();
+        }
+        scan.next = step.to;
+        context.put_invisible(at::ErasureScan {}, &scan);
         return Ok(());
     }
     context.delete_invisible(at::ErasureScan {});
@@ -157,7 +168,10 @@ pub fn next_step<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Res
             if traces::is_trace(&targets, key, value)? {
                 let is_unexported =
                     matches!(key, Key::Audit(at::Audit { rev }) if exported.is_some_and(|last| last < rev));
-                if keys.len() == CHANGES_PER_STEP_MAX || (is_unexported && now_ms < scan.began_ms + AUDIT_WAIT_MS) {
+                let may_wait = to.group != scan.next.group || now_ms < scan.group_began_ms + AUDIT_WAIT_MS;
+                // A room takes a step of its own, because apply may read its messages.
+                let is_full = keys.len() == CHANGES_PER_STEP_MAX || (matches!(key, Key::Room(_)) && !keys.is_empty());
+                if is_full || (is_unexported && may_wait) {
                     to.key.clone_from(bytes);
                     break 'scan;
                 }

@@ -93,8 +93,8 @@ impl Targets {
     }
 }
 
-/// Returns the groups of rows to scan. Their order is part of the stored position. Removing a reaction writes an event
-/// with the user's name, so reactions come before events.
+/// Returns the groups of rows to scan. Their order is part of the stored position. Messages come before files, so
+/// that few messages are left that name a file.
 pub(super) fn groups() -> [KeyGroup; 16] {
     [
         KeyGroup::all::<at::Invitation>(),
@@ -264,17 +264,10 @@ fn erase_in_message<V: View>(
         let names = row.mentions.0.take().unwrap_or_default();
         let kept: Vec<&str> = names.split(' ').filter(|name| !targets.has_name(name)).collect();
         row.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
-        edits::store_amended(context, room, seq, &row)?;
+        let thread = row.thread.0;
+        edits::store_amended(context, room, seq, row)?;
         for user in names.split(' ').filter_map(|name| targets.named(name)) {
-            mentions::delete(
-                context,
-                MessageLocation {
-                    room,
-                    thread: row.thread.0,
-                    seq,
-                },
-                user,
-            );
+            mentions::delete(context, MessageLocation { room, thread, seq }, user);
         }
         return Ok(());
     }
@@ -284,7 +277,7 @@ fn erase_in_message<V: View>(
             sender,
             client_id,
         });
-        *client_id = hex::encode(&Blake2b256::digest(&*client_id)[..16]);
+        *client_id = hex::encode(&Blake2b256::digest(format!("{sender} {client_id}"))[..16]);
         context.put(
             at::ClientId {
                 room,

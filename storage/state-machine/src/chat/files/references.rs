@@ -6,12 +6,13 @@ use bincode::{Decode, Encode};
 use super::access::{may_read, may_read_as_user};
 use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
 use crate::engine::apply::Context;
+use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::version::FILES;
 use crate::engine::view::View;
-use crate::ids::RoomId;
+use crate::ids::{RoomId, Seq};
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.
@@ -22,6 +23,8 @@ const FORWARDED_MAX: u64 = 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FileRoomRow {
     messages: u64,
+    /// No later message of the room refers to the file. `None` if none has since cluster version 5.
+    pub(super) last_seq: Since<5, Option<Seq>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -52,6 +55,7 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
 pub(crate) fn add_references<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
+    seq: Seq,
     files: &[FileId],
     forwarded: &mut u64,
 ) -> Result<Vec<u8>, Stop> {
@@ -87,7 +91,8 @@ pub(crate) fn add_references<V: View>(
             put(context, row);
             context.put(at::RoomFile { room, file }, &RoomFileRow {});
         }
-        context.put(at::FileRoom { file, room }, &FileRoomRow { messages: before + 1 });
+        let (messages, last_seq) = (before + 1, context.since(Some(seq)));
+        context.put(at::FileRoom { file, room }, &FileRoomRow { messages, last_seq });
     }
     Ok(pack(&named))
 }
@@ -100,9 +105,10 @@ pub(crate) fn remove_references<V: View>(
 ) -> Result<(), Fatal> {
     for file in unpack(packed)?.into_iter().filter(|file| !file.is_removed()) {
         let key = at::FileRoom { file: file.id, room };
-        match context.read().require(key)?.messages - 1 {
+        let row = context.read().require(key)?;
+        match row.messages - 1 {
             0 => release_from_room(context, room, file.id)?,
-            messages => context.put(key, &FileRoomRow { messages }),
+            messages => context.put(key, &FileRoomRow { messages, ..row }),
         }
     }
     Ok(())
