@@ -1714,7 +1714,6 @@ function parseSession(text) {
 }
 
 // ../sdk/typescript/src/chat/message.ts
-var ERASED_NAME = "(erased)";
 function toStored(message, me) {
   const isMine = message.sender_id === me.id && message.client_id !== void 0;
   return {
@@ -1728,31 +1727,21 @@ function toStored(message, me) {
 function keyOf(clientId) {
   return `client ${clientId}`;
 }
-function applyEdit(message, { rev, text, edited_at, mentions }) {
+function applyEdit(message, { rev, text, edited_at, mentions, files = message.files }) {
   if (rev < message.rev || message.redacted_at !== void 0) {
     return message;
   }
-  return { ...message, rev, text, edited_at, mentions };
+  return { ...message, rev, text, edited_at, mentions, files };
 }
-function applyRedaction(message, { rev, redacted_at }) {
+function applyRedaction(message, { rev, redacted_at, sender = message.sender }) {
   const cleared = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
-  return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
-}
-function applyContent(message, { event, data }) {
-  if (event === "reread") {
-    return applyRemovals(message, data);
-  }
-  return event === "edit" ? applyEdit(message, data) : applyRedaction(message, data);
-}
-function applyRemovals(message, current2) {
-  const files = message.files?.map(
-    (file) => current2.files?.find(({ id, removed }) => removed && id === file.id) ?? file
-  );
-  const isErased = current2.sender === ERASED_NAME && message.sender !== ERASED_NAME;
-  if (!isErased && !files?.some((file, index) => file !== message.files?.[index])) {
-    return message;
-  }
-  return { ...message, files, ...isErased && { sender: current2.sender, kind: current2.kind } };
+  return {
+    ...message,
+    ...cleared,
+    sender,
+    rev: Math.max(rev, message.rev),
+    redacted_at: redacted_at ?? message.sent_at
+  };
 }
 function applyReaction(message, event, me) {
   const { key, count, user, removed = false } = event;
@@ -2032,64 +2021,6 @@ var Receipts = class {
   }
 };
 
-// ../sdk/typescript/src/chat/removals.ts
-var DELAY_MAX_MS = 500;
-var PAGE_MAX = 100;
-var WAITING_MAX2 = 1e4;
-function mayHideRemoval(known, event) {
-  if (event.event === "redact") {
-    return known.sender !== ERASED_NAME;
-  }
-  return event.data.edited_at === known.edited_at && (known.files?.some(({ removed }) => !removed) ?? false);
-}
-var Rereader = class {
-  #quorate;
-  #path;
-  #apply;
-  #waiting = /* @__PURE__ */ new Set();
-  #isReading = false;
-  constructor(quorate, room, apply) {
-    this.#quorate = quorate;
-    this.#path = { room };
-    this.#apply = apply;
-  }
-  add(seq) {
-    if (this.#waiting.size < WAITING_MAX2) {
-      this.#waiting.add(seq);
-    }
-    void this.flush();
-  }
-  end() {
-    this.#waiting.clear();
-  }
-  /** Reads the waiting messages. If no node responds, they wait until the feed reconnects. */
-  async flush() {
-    if (this.#isReading || this.#waiting.size === 0) {
-      return;
-    }
-    this.#isReading = true;
-    await sleep(DELAY_MAX_MS * Math.random());
-    let seqs = [];
-    try {
-      while (this.#waiting.size > 0) {
-        const first = Math.min(...this.#waiting);
-        seqs = [...this.#waiting].filter((seq) => seq < first + PAGE_MAX);
-        seqs.forEach((seq) => this.#waiting.delete(seq));
-        const query = { after: first - 1, limit: Math.max(...seqs) - first + 1 };
-        const { messages } = await this.#quorate.get("/v1/rooms/{room}/messages", { path: this.#path, query });
-        this.#apply(messages);
-        const last = messages.at(-1)?.seq ?? Infinity;
-        seqs.filter((seq) => seq > last).forEach((seq) => this.#waiting.add(seq));
-      }
-    } catch (error) {
-      if (!isRefusal(error)) {
-        seqs.forEach((seq) => this.#waiting.add(seq));
-      }
-    }
-    this.#isReading = false;
-  }
-};
-
 // ../sdk/typescript/src/chat/summary.ts
 var MENTIONS_MAX = 100;
 function withMessage(summary, message, me) {
@@ -2126,7 +2057,10 @@ function withEdit(summary, event) {
   if (last?.seq !== event.data.seq) {
     return summary;
   }
-  return { ...summary, last_message: applyContent(last, event) };
+  return {
+    ...summary,
+    last_message: event.event === "edit" ? applyEdit(last, event.data) : applyRedaction(last, event.data)
+  };
 }
 
 // ../sdk/typescript/src/chat/timeline.ts
@@ -2234,8 +2168,7 @@ var Timeline = class {
         this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-      case "reread":
-        this.#replace(event.data.seq, (message) => applyContent(message, event));
+        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
@@ -2368,10 +2301,10 @@ var Thread = class extends Store {
         this.#timeline.apply(event);
         this.pendingChanged();
       }
-    } else if (event.event === "edit" || event.event === "redact" || event.event === "reread" || event.event === "reaction") {
+    } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
-        this.#root = applyContent(this.#root, event);
+        this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
     }
@@ -2469,7 +2402,6 @@ var Room = class extends Store {
   #typingUsers;
   #typing;
   #receipts;
-  #rereader;
   #threads = /* @__PURE__ */ new Map();
   #summary;
   #messages;
@@ -2505,9 +2437,6 @@ var Room = class extends Store {
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
-    this.#rereader = new Rereader(quorate, summary.room, (messages) => {
-      this.#applyReread(messages);
-    });
   }
   /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
   get summary() {
@@ -2707,7 +2636,6 @@ var Room = class extends Store {
   connected() {
     void this.#outbox.send();
     void this.#receipts.flush();
-    void this.#rereader.flush();
   }
   /**
    * @internal Applies the summary from a reloaded room list and reloads the room's data. Called when the feed has
@@ -2742,7 +2670,6 @@ var Room = class extends Store {
   end() {
     this.#outbox.end();
     this.#receipts.end();
-    this.#rereader.end();
     this.#typingUsers.clear();
   }
   /** @internal Applies a feed event for this room. */
@@ -2758,9 +2685,8 @@ var Room = class extends Store {
         break;
       case "edit":
       case "redact":
-      case "reread":
-        if (event.event !== "reread" && this.#needsReread(event)) {
-          this.#rereader.add(event.data.seq);
+        if (event.event === "redact" && event.data.sender !== void 0) {
+          this.#senderErased(event.data.seq);
         }
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
@@ -2798,21 +2724,13 @@ var Room = class extends Store {
       thread.apply(event);
     }
   }
-  #needsReread(event) {
-    const { seq } = event.data;
+  /** Reports the sender of a message in memory as erased, because the event does not carry their id. */
+  #senderErased(seq) {
     const views = [this.#timeline, ...this.#threads.values()];
-    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))];
-    return views.some(({ isLoading }) => isLoading) || known.some((one) => one?.seq === seq && mayHideRemoval(one, event));
-  }
-  #applyReread(messages) {
-    this.#context.changes.batch(() => {
-      for (const data of messages) {
-        this.apply({ event: "reread", data });
-        if (data.sender === ERASED_NAME && data.sender_id !== void 0) {
-          this.#context.senderChanged(data.sender_id);
-        }
-      }
-    });
+    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))].find((one) => one?.seq === seq);
+    if (known?.sender_id !== void 0) {
+      this.#context.senderErased(known.sender_id);
+    }
   }
   async #load(pageKey, join, start) {
     this.#context.loadStarted(this);
@@ -2869,8 +2787,8 @@ var Rooms = class {
       summaryChanged: () => {
         this.#changed();
       },
-      senderChanged: (id) => {
-        context.senderChanged(id);
+      senderErased: (id) => {
+        context.senderErased(id);
       },
       loadStarted: (room) => {
         this.#loadStarted(room);
@@ -3101,10 +3019,10 @@ var Chat = class extends Store {
     this.quorate = quorate;
     this.#roomsMax = roomsMax;
     this.#people = new People(quorate, changed);
-    const senderChanged = (id) => {
+    const senderErased = (id) => {
       this.#people.forget(id);
     };
-    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderChanged });
+    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderErased });
   }
   get status() {
     return this.#status;

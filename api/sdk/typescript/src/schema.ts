@@ -2367,6 +2367,8 @@ export interface components {
         Edited: {
             /** @description The time of the message's last edit. */
             edited_at?: string;
+            /** @description The message's files, if one of them was deleted. */
+            files?: components["schemas"]["File"][];
             /** @description The users that the message currently mentions. */
             mentions?: components["schemas"]["Mentions"];
             /** @description The revision of this edit. The message may have been edited again since. */
@@ -3421,6 +3423,8 @@ export interface components {
             redacted_at?: string;
             rev: number;
             room: string;
+            /** @description The name that replaces the sender's, if the sender was erased. */
+            sender?: string;
             seq: number;
         };
         /** @description The progress of redacting one user's messages in a room. */

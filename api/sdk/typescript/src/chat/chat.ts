@@ -83,10 +83,10 @@ export class Chat extends Store {
     this.quorate = quorate;
     this.#roomsMax = roomsMax;
     this.#people = new People(quorate, changed);
-    const senderChanged = (id: number) => {
+    const senderErased = (id: number) => {
       this.#people.forget(id);
     };
-    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderChanged });
+    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderErased });
   }
 
   get status(): ChatStatus {

@@ -3,9 +3,6 @@ import type { QuorateError } from "../error.js";
 import type { FileInfo } from "../client/files.js";
 import type { Me, Message, NewMessage, Reaction } from "../types.js";
 
-/** The `sender` of the messages of an erased user. */
-export const ERASED_NAME = "(erased)";
-
 /** A message to send. The text is optional if there are files. */
 export interface Draft extends Partial<Omit<NewMessage, "files">> {
   /**
@@ -80,48 +77,30 @@ export function keyOf(clientId: string | undefined): string {
 
 /**
  * Applies an edit event, unless the message is redacted or has a later revision. The same revision counts, because the
- * store removes a mention of an erased user without giving the message a new one.
+ * store removes a deleted file or the mention of an erased user without giving the message a new one.
  */
-function applyEdit<M extends Message>(message: M, { rev, text, edited_at, mentions }: EventOf<"edit">["data"]): M {
+export function applyEdit<M extends Message>(
+  message: M,
+  { rev, text, edited_at, mentions, files = message.files }: EventOf<"edit">["data"],
+): M {
   if (rev < message.rev || message.redacted_at !== undefined) {
     return message;
   }
-  return { ...message, rev, text, edited_at, mentions };
+  return { ...message, rev, text, edited_at, mentions, files };
 }
 
-export function applyRedaction<M extends Message>(message: M, { rev, redacted_at }: EventOf<"redact">["data"]): M {
+export function applyRedaction<M extends Message>(
+  message: M,
+  { rev, redacted_at, sender = message.sender }: EventOf<"redact">["data"],
+): M {
   const cleared = { text: undefined, mentions: undefined, attributes: undefined, files: undefined };
-  return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
-}
-
-/** A message that was read again. The feed has no such event. */
-interface Reread {
-  readonly event: "reread";
-  readonly data: Message;
-}
-
-export type ContentEvent = EventOf<"edit"> | EventOf<"redact"> | Reread;
-
-export function applyContent<M extends Message>(message: M, { event, data }: ContentEvent): M {
-  if (event === "reread") {
-    return applyRemovals(message, data);
-  }
-  return event === "edit" ? applyEdit(message, data) : applyRedaction(message, data);
-}
-
-/**
- * Takes from a message that was read again what events do not report: deleted files and an erased sender. The rest is
- * left to events, because `current` may be older or newer than the feed.
- */
-function applyRemovals<M extends Message>(message: M, current: Message): M {
-  const files = message.files?.map(
-    (file) => current.files?.find(({ id, removed }) => removed && id === file.id) ?? file,
-  );
-  const isErased = current.sender === ERASED_NAME && message.sender !== ERASED_NAME;
-  if (!isErased && !files?.some((file, index) => file !== message.files?.[index])) {
-    return message;
-  }
-  return { ...message, files, ...(isErased && { sender: current.sender, kind: current.kind }) };
+  return {
+    ...message,
+    ...cleared,
+    sender,
+    rev: Math.max(rev, message.rev),
+    redacted_at: redacted_at ?? message.sent_at,
+  };
 }
 
 export function applyReaction(

@@ -1,16 +1,15 @@
 import type { BodyOf, ResponseOf } from "../client/calls.js";
-import type { EventOf, FeedEvent } from "../events.js";
-import { type ContentEvent, type Draft, type RoomMessage, type CurrentUser, ERASED_NAME } from "./message.js";
+import type { FeedEvent } from "../events.js";
+import type { Draft, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { paginate } from "../client/paginate.js";
 import type { Quorate } from "../client/quorate.js";
 import { Receipts } from "./receipts.js";
-import { Rereader, mayHideRemoval } from "./removals.js";
 import { type ChangeBatcher, Store, evictUnwatched } from "../util/store.js";
 import { withEdit, withMessage, withRead, withRoom } from "./summary.js";
 import { Thread } from "./thread.js";
 import { type Page, Timeline } from "./timeline.js";
-import type { Message, Pin, Summary } from "../types.js";
+import type { Pin, Summary } from "../types.js";
 import { TypingReporter, TypingUsers } from "./typing.js";
 
 export type Posting = Pick<BodyOf<"patch", "/v1/rooms/{room}">, "send" | "slow_ms">;
@@ -27,7 +26,7 @@ export interface RoomContext {
   /** Called when the room starts loading messages. */
   loadStarted(room: Room): void;
   /** Called when the sender of a message turns out to be erased. */
-  senderChanged(id: number): void;
+  senderErased(id: number): void;
 }
 
 interface PageStart {
@@ -49,7 +48,6 @@ export class Room extends Store {
   readonly #typingUsers: TypingUsers;
   readonly #typing: TypingReporter;
   readonly #receipts: Receipts;
-  readonly #rereader: Rereader;
   readonly #threads = new Map<number, Thread>();
   #summary: Summary;
   #messages: readonly RoomMessage[] | undefined;
@@ -86,9 +84,6 @@ export class Room extends Store {
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
-    this.#rereader = new Rereader(quorate, summary.room, (messages) => {
-      this.#applyReread(messages);
-    });
   }
 
   /** The room's entry in the user's room list, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
@@ -327,7 +322,6 @@ export class Room extends Store {
   connected(): void {
     void this.#outbox.send();
     void this.#receipts.flush();
-    void this.#rereader.flush();
   }
 
   /**
@@ -367,12 +361,11 @@ export class Room extends Store {
   end(): void {
     this.#outbox.end();
     this.#receipts.end();
-    this.#rereader.end();
     this.#typingUsers.clear();
   }
 
   /** @internal Applies a feed event for this room. */
-  apply(event: FeedEvent | ContentEvent): void {
+  apply(event: FeedEvent): void {
     const me = this.#context.me();
     switch (event.event) {
       case "message":
@@ -384,9 +377,8 @@ export class Room extends Store {
         break;
       case "edit":
       case "redact":
-      case "reread":
-        if (event.event !== "reread" && this.#needsReread(event)) {
-          this.#rereader.add(event.data.seq);
+        if (event.event === "redact" && event.data.sender !== undefined) {
+          this.#senderErased(event.data.seq);
         }
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
@@ -425,25 +417,13 @@ export class Room extends Store {
     }
   }
 
-  #needsReread(event: EventOf<"edit"> | EventOf<"redact">): boolean {
-    const { seq } = event.data;
+  /** Reports the sender of a message in memory as erased, because the event does not carry their id. */
+  #senderErased(seq: number): void {
     const views = [this.#timeline, ...this.#threads.values()];
-    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))];
-    // A page that is loading may hold the message as it was before the event.
-    return (
-      views.some(({ isLoading }) => isLoading) || known.some((one) => one?.seq === seq && mayHideRemoval(one, event))
-    );
-  }
-
-  #applyReread(messages: readonly Message[]): void {
-    this.#context.changes.batch(() => {
-      for (const data of messages) {
-        this.apply({ event: "reread", data });
-        if (data.sender === ERASED_NAME && data.sender_id !== undefined) {
-          this.#context.senderChanged(data.sender_id);
-        }
-      }
-    });
+    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))].find((one) => one?.seq === seq);
+    if (known?.sender_id !== undefined) {
+      this.#context.senderErased(known.sender_id);
+    }
   }
 
   async #load(pageKey: string, join: "replace" | "before" | "after", start: PageStart): Promise<void> {

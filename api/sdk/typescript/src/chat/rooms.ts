@@ -15,7 +15,7 @@ export interface RoomsContext {
   me(): CurrentUser;
   /** Called when the room list, or data shown in it, has changed. */
   changed(): void;
-  senderChanged(id: number): void;
+  senderErased(id: number): void;
 }
 
 /** Unread totals. `rooms` and `unread` exclude muted rooms; `mentions` includes them. */
@@ -51,8 +51,8 @@ export class Rooms {
       summaryChanged: () => {
         this.#changed();
       },
-      senderChanged: (id) => {
-        context.senderChanged(id);
+      senderErased: (id) => {
+        context.senderErased(id);
       },
       loadStarted: (room) => {
         this.#loadStarted(room);

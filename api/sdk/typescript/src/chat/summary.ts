@@ -1,5 +1,5 @@
 import type { EventOf } from "../events.js";
-import { type ContentEvent, type CurrentUser, applyContent } from "./message.js";
+import { type CurrentUser, applyEdit, applyRedaction } from "./message.js";
 import type { Message, Summary } from "../types.js";
 
 /** Nodes count mentions up to this limit. */
@@ -52,10 +52,13 @@ export function withRoom(summary: Summary, event: EventOf<"room">["data"]): Summ
   return { ...summary, ...present, title, attributes, join, retention, send, slow_ms, last_seq: summary.last_seq };
 }
 
-export function withEdit(summary: Summary, event: ContentEvent): Summary {
+export function withEdit(summary: Summary, event: EventOf<"edit"> | EventOf<"redact">): Summary {
   const last = summary.last_message;
   if (last?.seq !== event.data.seq) {
     return summary;
   }
-  return { ...summary, last_message: applyContent(last, event) };
+  return {
+    ...summary,
+    last_message: event.event === "edit" ? applyEdit(last, event.data) : applyRedaction(last, event.data),
+  };
 }

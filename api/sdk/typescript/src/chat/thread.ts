@@ -1,6 +1,6 @@
 import { hasCode } from "../error.js";
 import type { FeedEvent } from "../events.js";
-import { type ContentEvent, type Draft, type RoomMessage, applyContent } from "./message.js";
+import { type Draft, type RoomMessage, applyEdit, applyRedaction } from "./message.js";
 import type { Outbox } from "./outbox.js";
 import type { RoomContext } from "./room.js";
 import { Store } from "../util/store.js";
@@ -110,7 +110,7 @@ export class Thread extends Store {
   }
 
   /** @internal */
-  apply(event: FeedEvent | ContentEvent): void {
+  apply(event: FeedEvent): void {
     if (event.event === "message") {
       const { seq, thread, sender_id } = event.data;
       if (thread === this.seq && seq > this.#lastSeq) {
@@ -119,15 +119,11 @@ export class Thread extends Store {
         this.#timeline.apply(event);
         this.pendingChanged();
       }
-    } else if (
-      event.event === "edit"
-      || event.event === "redact"
-      || event.event === "reread"
-      || event.event === "reaction"
-    ) {
+    } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
-        this.#root = applyContent(this.#root, event);
+        this.#root =
+          event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
     }

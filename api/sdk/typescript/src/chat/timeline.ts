@@ -1,17 +1,16 @@
 import type { EventOf } from "../events.js";
 import {
-  type ContentEvent,
   type LoadedMessage,
   type CurrentUser,
   type StoredMessage,
   applyReply,
-  applyContent,
+  applyEdit,
   applyReaction,
   applyRedaction,
   toStored,
 } from "./message.js";
 
-export type MessageEvent = EventOf<"message"> | ContentEvent | EventOf<"reaction">;
+export type MessageEvent = EventOf<"message"> | EventOf<"edit"> | EventOf<"redact"> | EventOf<"reaction">;
 
 export interface Page {
   readonly messages: readonly LoadedMessage[];
@@ -140,8 +139,7 @@ export class Timeline {
         this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-      case "reread":
-        this.#replace(event.data.seq, (message) => applyContent(message, event));
+        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
