@@ -17,6 +17,9 @@ pub const GRACE: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT_DEFAULT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The header that names the caller, for nodes with `--auth open`.
+pub(crate) const USER_HEADER: &str = "X-Quorate-User";
+
 const UNRESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Percent-encodes a name for use in a path or a header.
@@ -59,6 +62,10 @@ impl Call {
         Self::new(Method::PUT, path).json(body)
     }
 
+    pub fn delete(path: impl Into<String>) -> Self {
+        Self::new(Method::DELETE, path)
+    }
+
     /// Replaces the path.
     pub fn at(mut self, path: impl Into<String>) -> Self {
         self.path = path.into();
@@ -80,9 +87,13 @@ impl Call {
         self
     }
 
-    /// Sets the calling user, for nodes in open authentication mode.
+    /// Sets the calling user. If the cluster has accounts on, the user must have signed in.
     pub fn as_user(self, user: &str) -> Self {
-        self.header("X-Quorate-User", encoded(user))
+        self.header(USER_HEADER, encoded(user))
+    }
+
+    pub fn token(self, token: &str) -> Self {
+        self.header("Authorization", format!("Bearer {token}"))
     }
 
     pub fn key(self, key: &str) -> Self {

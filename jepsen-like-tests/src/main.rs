@@ -85,6 +85,9 @@ struct RunArgs {
     /// Encrypt all connections, between nodes and with clients
     #[arg(long)]
     tls: bool,
+    /// Start the nodes with `--auth on`, so that every request needs a token
+    #[arg(long)]
+    accounts: bool,
     /// Directory for history.jsonl, report.html, result.json and the nodes' logs; by default a new directory in
     /// torture-runs
     #[arg(long, value_name = "DIR")]
@@ -206,6 +209,7 @@ fn run_command(args: RunArgs) -> Result<u8> {
         faults_at_once: args.faults_at_once,
         every_ms: args.every_ms,
         tls: args.tls,
+        accounts: args.accounts,
         binary: args.binary,
         out,
     };
@@ -222,6 +226,7 @@ async fn run_settings(
     let cluster = Cluster::options()
         .nodes(settings.nodes)
         .tls(settings.tls)
+        .accounts(settings.accounts)
         .receiver(workloads.iter().any(|workload| workload.needs_receiver()))
         .for_faults(isolation)
         .named_peers()

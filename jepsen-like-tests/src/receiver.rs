@@ -27,6 +27,14 @@ impl Receiver {
         address: IpAddr,
         answer: impl Fn(Request<Bytes>) -> StatusCode + Send + Sync + 'static,
     ) -> Result<Self> {
+        Self::start_with_bodies(address, move |request| (answer(request), String::new())).await
+    }
+
+    /// Like [`Receiver::start`], but `answer` also returns the body of the response.
+    pub async fn start_with_bodies(
+        address: IpAddr,
+        answer: impl Fn(Request<Bytes>) -> (StatusCode, String) + Send + Sync + 'static,
+    ) -> Result<Self> {
         let listener = TcpListener::bind((address, 0)).await;
         let listener = listener.with_context(|| format!("failed to listen at {address}"))?;
         let url = format!("http://{}/", listener.local_addr()?);
@@ -36,8 +44,9 @@ impl Receiver {
             async move {
                 let (head, body) = request.into_parts();
                 let body = body.collect().await?.to_bytes();
-                let mut response = Response::new(String::new());
-                *response.status_mut() = answer(Request::from_parts(head, body));
+                let (status, body) = answer(Request::from_parts(head, body));
+                let mut response = Response::new(body);
+                *response.status_mut() = status;
                 hyper::Result::Ok(response)
             }
         });

@@ -9,6 +9,7 @@ pub mod consumers;
 pub mod feeds;
 pub mod files;
 pub mod locks;
+pub mod moderation;
 pub mod operation;
 pub mod pairs;
 pub mod register;
@@ -174,6 +175,7 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::new(files::Files),
         Box::new(bank::Bank),
         Box::new(consumers::Consumers),
+        Box::new(moderation::Moderation),
     ]
 }
 

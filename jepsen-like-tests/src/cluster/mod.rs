@@ -3,6 +3,7 @@
 //! Each cluster has its own temporary folder and loopback addresses. Dropping it stops everything that it started. If
 //! the test panicked, it also prints the end of each node's log.
 
+mod accounts;
 mod addresses;
 mod binary;
 mod certificates;
@@ -36,6 +37,7 @@ use futures::future::join_all;
 use nix::sys::signal::Signal;
 use tempfile::TempDir;
 
+use self::accounts::Accounts;
 pub use self::binary::find as built_binary;
 use self::certificates::Certificates;
 pub use self::clocks::SkewedClock;
@@ -57,6 +59,7 @@ pub use self::process::Process;
 use crate::cli;
 use crate::http::{Call, Http, NoResponse, Response};
 use crate::nemesis::FaultRegistry;
+use crate::stream::Stream;
 use crate::wait::{Deadline, eventually};
 
 /// The time-out from starting the processes until all are ready. It is generous because test machines are busy.
@@ -92,6 +95,7 @@ pub struct Options {
     data: Option<PathBuf>,
     tls: bool,
     receiver: bool,
+    accounts: bool,
 }
 
 impl Options {
@@ -177,6 +181,13 @@ impl Options {
         self
     }
 
+    /// Starts the nodes with `--auth on`. A call without a token then gets that of root, or that of the user whom it
+    /// names ([`Cluster::sign_in`]). Commands get the token of root.
+    pub fn accounts(mut self, accounts: bool) -> Self {
+        self.accounts = accounts;
+        self
+    }
+
     /// Enables everything that faults need: [`Options::preload_fault_libraries`], plus [`Options::isolated`] if
     /// `isolation` is given, or [`Options::breakable_links`] if not.
     pub fn for_faults(self, isolation: Option<Isolation>) -> Self {
@@ -233,6 +244,7 @@ impl Options {
             }
             false => None,
         };
+        let accounts = self.accounts.then(|| Accounts::new(folder.path(), &mut serve_args));
         let names = (self.named_peers && !self.tls).then(|| FakeNameServer::install(folder.path()));
         let authority = certificates.as_ref().map(Certificates::ca_file);
         let cluster = Cluster {
@@ -247,6 +259,7 @@ impl Options {
             binary,
             folder,
             certificates,
+            accounts: accounts.transpose()?,
             _work_disk: work_disk,
             disks: self.disks,
             clocks: self.clocks,
@@ -341,6 +354,8 @@ pub struct Cluster {
     binary: PathBuf,
     /// `None` if TLS is off.
     certificates: Option<Certificates>,
+    /// `None` if the nodes run with `--auth open`.
+    accounts: Option<Accounts>,
     folder: TempDir,
     /// The disk that holds `folder` if the cluster is isolated, which means that its nodes have their own network
     /// namespaces and disks.
@@ -372,6 +387,7 @@ impl Cluster {
             data: None,
             tls: false,
             receiver: false,
+            accounts: false,
         }
     }
 
@@ -543,7 +559,12 @@ impl Cluster {
 
     /// Sends the call to this node's address, even if the node is down or has left the cluster.
     pub async fn send(&self, id: u64, call: Call) -> Result<Response, NoResponse> {
-        self.http.send(&self.current_or_former(id).url(), call).await
+        self.http.send(&self.url(id), self.with_token(call)).await
+    }
+
+    /// Opens a stream at this node. If the node refuses, returns its response as the inner error.
+    pub async fn stream(&self, id: u64, call: Call) -> Result<Result<Stream, Response>> {
+        Stream::open(&self.http, &self.url(id), self.with_token(call)).await
     }
 
     /// Sends the call and fails unless the response has this status.
@@ -564,6 +585,9 @@ impl Cluster {
         let mut command = cli::command(&self.binary, args);
         if let Some(certificates) = &self.certificates {
             command.env("QUORATE_CA_FILE", certificates.ca_file());
+        }
+        if let Some(accounts) = &self.accounts {
+            command.env("QUORATE_TOKEN", accounts.root_token());
         }
         command
     }

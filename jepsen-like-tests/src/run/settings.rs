@@ -28,6 +28,8 @@ pub struct Settings {
     pub every_ms: u64,
     /// Whether all connections are encrypted.
     pub tls: bool,
+    /// Whether the nodes run with `--auth on`.
+    pub accounts: bool,
     /// The `quorate` binary given with `--binary`, if any.
     pub binary: Option<PathBuf>,
     /// The directory for the history, the report and the logs.
@@ -49,7 +51,7 @@ impl Settings {
         let binary = self.binary.as_ref().map(|path| format!(" --binary {}", path.display()));
         format!(
             "torture run --nodes {} --workload {} --nemesis {} --seconds {} --seed {} --clients {} \
-             --faults-at-once {} --every-ms {}{}{}",
+             --faults-at-once {} --every-ms {}{}{}{}",
             self.nodes,
             list(&self.workloads),
             list(&self.nemeses),
@@ -59,6 +61,7 @@ impl Settings {
             self.faults_at_once,
             self.every_ms,
             if self.tls { " --tls" } else { "" },
+            if self.accounts { " --accounts" } else { "" },
             binary.unwrap_or_default()
         )
     }

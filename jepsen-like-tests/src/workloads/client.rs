@@ -51,7 +51,9 @@ pub(super) fn classify(answer: Result<Response, NoResponse>) -> Result<Reply> {
     let json = answer.json().unwrap_or_default();
     let outcome = json.get("outcome").and_then(Value::as_str);
     match (answer.status, outcome) {
-        (200 | 201 | 204, _) | (403 | 404 | 409 | 410 | 412 | 422, Some("not_applied")) => Ok(Reply::Decided(answer)),
+        (200 | 201 | 202 | 204, _) | (403 | 404 | 409 | 410 | 412 | 422, Some("not_applied")) => {
+            Ok(Reply::Decided(answer))
+        }
         (429 | 503 | 507, Some("not_applied")) => Ok(Reply::NotApplied(answer.to_string())),
         (500.., _) => Ok(Reply::Unknown(answer.to_string())),
         _ => bail!("unexpected response to this request: {answer}"),
@@ -77,6 +79,8 @@ pub(super) struct Client {
     pub(super) rng: ChaCha8Rng,
     /// The client's unique name, which is the prefix of its keys and texts.
     pub(super) name: String,
+    /// Whether the client's session may end. Otherwise a 401 violates the API.
+    pub(super) may_be_signed_out: bool,
     asked: u64,
     /// The nodes that recently failed a request, with the time until which each is avoided.
     avoided: BTreeMap<u64, Instant>,
@@ -95,6 +99,7 @@ impl Client {
             process: stage.history.new_client(),
             rng,
             name: format!("{kind}{number}"),
+            may_be_signed_out: false,
             asked: 0,
             avoided: BTreeMap::new(),
         }
@@ -172,6 +177,7 @@ impl Client {
             self.avoid(node);
         }
         match answer {
+            Ok(Ok(answer)) if answer.status == 401 && self.may_be_signed_out => Ok(Reply::Decided(answer)),
             Ok(answer) => classify(answer),
             Err(_) => Ok(Reply::Unknown(format!("no answer within {limit:?}"))),
         }

@@ -9,6 +9,7 @@ pub mod consumers;
 pub mod feeds;
 pub mod files;
 pub mod locks;
+pub mod moderation;
 pub mod register;
 mod rooms;
 mod sends;
@@ -116,5 +117,6 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::new(files::Files::default()),
         Box::new(bank::Bank),
         Box::new(consumers::Consumers::default()),
+        Box::new(moderation::Moderation),
     ]
 }

@@ -323,8 +323,7 @@ impl Subscriber {
         let value = Some(json!(begin));
         self.client.record(Kind::Invoke, READ, Entry { value, ..entry.clone() });
         let cluster = self.client.stage.cluster.clone();
-        let url = cluster.url(node);
-        let opened = tokio::time::timeout(ATTEMPT_TIMEOUT, Stream::open(cluster.http(), &url, call)).await;
+        let opened = tokio::time::timeout(ATTEMPT_TIMEOUT, cluster.stream(node, call)).await;
         let error = match opened
             .unwrap_or_else(|_| Err(anyhow::anyhow!("the stream did not begin within {ATTEMPT_TIMEOUT:?}")))
         {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::checker::feeds::{DRAIN_ROOMS, FeedItem, OVERVIEW, READ};
 use crate::history::{Entry, Kind};
 use crate::http::{Call, Response};
-use crate::stream::{Event, Stream};
+use crate::stream::Event;
 use crate::workloads::client::{ATTEMPT_TIMEOUT, Client, Reply, retry_until_status};
 
 /// The maximum number of events read from one connection.
@@ -127,8 +127,7 @@ impl Follower {
     async fn stream(&mut self, node: u64, position: &str) -> Result<Result<Received, String>> {
         let call = Call::get(format!("/v1/stream?position={position}")).as_user(&self.user);
         let cluster = self.client.stage.cluster.clone();
-        let url = cluster.url(node);
-        let opened = tokio::time::timeout(ATTEMPT_TIMEOUT, Stream::open(cluster.http(), &url, call)).await;
+        let opened = tokio::time::timeout(ATTEMPT_TIMEOUT, cluster.stream(node, call)).await;
         let mut stream = match opened {
             Ok(Ok(Ok(stream))) => stream,
             Ok(Ok(Err(refused))) => return self.refused(node, &refused),

@@ -57,6 +57,7 @@ impl Workload for Feeds {
             let (node, key) = (client.node(), client.unique_name());
             let call = Call::post("/v1/users", &json!({ "user": user }));
             retry_until_status(stage, node, call.key(&key), 201).await?;
+            stage.cluster.sign_in(node, user).await?;
         }
         for room in (0..ROOMS).map(room) {
             let (node, key) = (client.node(), client.unique_name());

@@ -17,6 +17,7 @@ use quorate_torture::nemesis::{ActiveFault, Fault};
 use quorate_torture::run::outcome::Conclusion;
 use quorate_torture::run::settings::Settings;
 use quorate_torture::run::{self, Parts};
+use quorate_torture::workloads::moderation::Moderation;
 use quorate_torture::workloads::{self, RunContext, Workload};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -108,13 +109,19 @@ fn settings(out: &Path, faults: &[Simple], seconds: u64) -> Settings {
         faults_at_once: 1,
         every_ms: 500,
         tls: false,
+        accounts: true,
         binary: None,
         out: out.to_owned(),
     }
 }
 
 async fn parts(workloads: Vec<Box<dyn Workload>>, faults: &[Simple]) -> Parts {
-    let cluster = Cluster::options().breakable_links().start().await.unwrap();
+    let cluster = Cluster::options()
+        .breakable_links()
+        .accounts(true)
+        .start()
+        .await
+        .unwrap();
     Parts {
         cluster: Arc::new(cluster),
         workloads,
@@ -124,17 +131,22 @@ async fn parts(workloads: Vec<Box<dyn Workload>>, faults: &[Simple]) -> Parts {
     }
 }
 
-/// Injects three kinds of faults, three times each, under all room workloads.
+/// Injects three kinds of faults, three times each, under all room workloads and the one of moderation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_run_with_faults_passes_and_leaves_a_report() {
     let folder = tempfile::tempdir().unwrap();
     let faults = [Simple::Kill, Simple::Pause, Simple::Partition];
-    let settings = settings(folder.path(), &faults, SMOKE_SECONDS);
-    let rooms = rooms();
+    let mut settings = settings(folder.path(), &faults, SMOKE_SECONDS);
+    let mut workloads = rooms();
+    workloads.push(Box::new(Moderation));
+    settings.workloads.push(Moderation.name().to_owned());
     let (_stop, stopped) = watch::channel(false);
-    let outcome = run::run(&settings, parts(rooms, &faults).await, stopped).await.unwrap();
+    let outcome = run::run(&settings, parts(workloads, &faults).await, stopped)
+        .await
+        .unwrap();
     println!("{}", outcome.headline);
     println!("{:#?}", outcome.faults);
+    outcome.verdicts.iter().for_each(|verdict| println!("{verdict}"));
     assert_eq!(
         outcome.conclusion,
         Conclusion::Passed,
