@@ -11,6 +11,7 @@ mod cluster;
 mod commands;
 mod faults;
 mod http;
+mod moderation;
 mod operations;
 mod released;
 mod replication;

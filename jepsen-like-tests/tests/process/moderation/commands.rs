@@ -1,0 +1,177 @@
+//! An admin uses the commands of moderation. Suspensions end and erasures finish even if the leader is killed.
+
+use std::time::Duration;
+
+use hyper::StatusCode;
+use jiff::Timestamp;
+use quorate_torture::chat::messages;
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::Call;
+use quorate_torture::receiver::Receiver;
+use quorate_torture::uploads::{download, upload};
+use quorate_torture::wait::eventually;
+use serde_json::{Value, json};
+
+use super::{add_user, ask, items, run, say, start, text};
+use crate::WAIT_LIMIT;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_commands_of_moderation_take_effect_on_every_node() {
+    let cluster = start().await;
+    check_messages(&cluster).await;
+    restrict_a_room(&cluster).await;
+    dismiss_a_report(&cluster).await;
+    export_and_delete_a_file(&cluster).await;
+    suspend(&cluster).await;
+}
+
+async fn check_messages(cluster: &Cluster) {
+    let filter = Receiver::start_with_bodies(cluster.receiver_address(), |request| {
+        let request: Value = serde_json::from_slice(request.body()).unwrap();
+        let answer = match text(&request["messages"][0], "text") {
+            "buy pills" => json!({ "action": "refuse", "reason": "no advertising" }),
+            "darn" => json!({ "action": "replace", "texts": ["d**n"] }),
+            _ => return (StatusCode::INTERNAL_SERVER_ERROR, String::new()),
+        };
+        (StatusCode::OK, answer.to_string())
+    });
+    let filter = filter.await.unwrap();
+    let put = format!("check put spam --url {} --wait 3s --on-failure refuse", filter.url());
+    assert!(run(cluster, &put).await.starts_with("whsec_"));
+    assert!(run(cluster, "check list").await.contains(filter.url()));
+    let follower = cluster.others(cluster.leader().await.unwrap())[0];
+    // A follower asks the checks that it has applied. This read waits until it has.
+    ask(cluster, follower, Call::get("/v1/checks"), 200).await;
+    let send = async |text, status| ask(cluster, follower, say("hall", text).as_user("ann"), status).await;
+    assert!(text(&send("buy pills", 403).await, "detail").contains("no advertising"));
+    send("the check fails", 503).await;
+    send("darn", 201).await;
+    run(cluster, "check delete spam").await;
+    send("buy pills", 201).await;
+    let page = ask(cluster, follower, Call::get(messages("hall")), 200).await;
+    let texts: Vec<&str> = items(&page, "messages").iter().map(|one| text(one, "text")).collect();
+    assert_eq!(texts, ["d**n", "buy pills"]);
+}
+
+async fn restrict_a_room(cluster: &Cluster) {
+    cluster.create_room(1, "news").await.unwrap();
+    let send = async |node, status| ask(cluster, node, say("news", "hello").as_user("ann"), status).await;
+    run(cluster, "room update news --send moderators").await;
+    assert_eq!(send(1, 403).await["cause"], "read_only");
+    run(cluster, "room update news --send all --slow 1h").await;
+    send(2, 201).await;
+    assert_eq!(send(3, 429).await["cause"], "slow_mode");
+}
+
+async fn dismiss_a_report(cluster: &Cluster) {
+    let report = Call::post("/v1/rooms/hall/messages/2/reports", &json!({ "reason": "advertising" }));
+    ask(cluster, 1, report.as_user("ann"), 202).await;
+    assert!(run(cluster, "moderate reports --room hall").await.contains("buy pills"));
+    let open = ask(cluster, 2, Call::get("/v1/reports"), 200).await;
+    run(
+        cluster,
+        &format!("moderate dismiss hall {}", open["reports"][0]["report"]),
+    )
+    .await;
+    assert!(!run(cluster, "moderate reports --room hall").await.contains("buy pills"));
+}
+
+async fn export_and_delete_a_file(cluster: &Cluster) {
+    let file = ask(cluster, 1, upload(b"a menu").as_user("ann"), 201).await;
+    let id = text(&file, "id");
+    let send = Call::post(messages("hall"), &json!({ "text": "", "files": [id] }));
+    let seq = ask(cluster, 2, send.as_user("ann"), 201).await["seq"].clone();
+
+    let path = cluster.folder().join("ann.zip");
+    run(cluster, &format!("user export ann --zip {}", path.display())).await;
+    let zip = std::fs::read(path).unwrap();
+    // A zip begins with the header of an entry, and ends with a record of 22 bytes. Names are not compressed.
+    assert!(zip.starts_with(b"PK\x03\x04") && zip[zip.len() - 22..].starts_with(b"PK\x05\x06"));
+    assert!(String::from_utf8_lossy(&zip).contains(id), "the file is missing");
+
+    run(cluster, &format!("file delete {id}")).await;
+    for node in cluster.ids() {
+        ask(cluster, node, download(id).as_user("ann"), 404).await;
+        let message = ask(cluster, node, Call::get(format!("{}/{seq}", messages("hall"))), 200).await;
+        assert_eq!(message["files"][0]["removed"], true, "{message}");
+    }
+}
+
+async fn suspend(cluster: &Cluster) {
+    let hello = say("hall", "hello").as_user("ann");
+    run(cluster, "user suspend ann --reason advertising").await;
+    assert!(run(cluster, "user suspensions").await.contains("advertising"));
+    for node in cluster.ids() {
+        assert_eq!(ask(cluster, node, hello.clone(), 403).await["cause"], "suspended");
+    }
+    run(cluster, "user unsuspend ann").await;
+    for node in cluster.ids() {
+        ask(cluster, node, hello.clone(), 201).await;
+    }
+
+    let old = cluster.leader().await.unwrap();
+    let until = Timestamp::now() + Duration::from_secs(5);
+    run(cluster, &format!("user suspend ann --reason again --until {until:.3}")).await;
+    cluster.kill(old).await.unwrap();
+    let new = cluster.leader_after(old).await.unwrap();
+    let send = async || cluster.expect(new, hello.clone(), 201).await;
+    eventually("the new leader lifts the suspension", WAIT_LIMIT, send)
+        .await
+        .unwrap();
+    assert!(Timestamp::now() >= until, "the suspension ended before {until}");
+    assert!(!run(cluster, "user suspensions").await.contains("ann"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_survives_a_killed_leader() {
+    const ROOMS: usize = 10;
+    const EACH: usize = 300;
+    let cluster = start().await;
+    add_user(&cluster, "mallory").await;
+    let rooms: Vec<String> = (0..ROOMS).map(|number| format!("room-{number}")).collect();
+    for room in &rooms {
+        let public = json!({ "room": room, "kind": "public", "members": ["mallory"] });
+        ask(&cluster, 1, Call::post("/v1/rooms", &public), 201).await;
+        let batch = json!({ "messages": vec![json!({ "text": "buy pills" }); EACH] });
+        let batch = Call::post(format!("{}/batch", messages(room)), &batch);
+        ask(&cluster, 1, batch.as_user("mallory"), 201).await;
+        ask(&cluster, 1, say(room, "no thanks").as_user("ann"), 201).await;
+    }
+
+    let old = cluster.leader().await.unwrap();
+    let kill = async {
+        let has_begun = async || {
+            let erasure = ask(&cluster, old, Call::get("/v1/erasures"), 200).await["erasures"][0].clone();
+            let is_running = erasure["messages"].as_u64() > Some(0) && erasure["done_at"].is_null();
+            is_running.then_some(()).ok_or(erasure)
+        };
+        eventually("the erasure is running", WAIT_LIMIT, has_begun)
+            .await
+            .unwrap();
+        cluster.kill(old).await.unwrap();
+        cluster.leader_after(old).await.unwrap();
+        cluster.restart(old).unwrap();
+    };
+    let (printed, ()) = tokio::join!(run(&cluster, "user erase mallory"), kill);
+    assert!(
+        printed.contains(&format!("erased: {} messages", ROOMS * EACH)),
+        "{printed}"
+    );
+    let listed = run(&cluster, "user erasures").await;
+    assert!(listed.contains(&format!("{} messages", ROOMS * EACH)), "{listed}");
+    assert!(!listed.contains("mallory") && !listed.contains("running"), "{listed}");
+
+    cluster.wait_all_ready().await.unwrap();
+    for room in &rooms {
+        let page = ask(&cluster, old, Call::get(format!("{}?limit=500", messages(room))), 200).await;
+        let (of_ann, of_mallory) = items(&page, "messages").split_last().unwrap();
+        assert_eq!((text(of_ann, "text"), of_mallory.len()), ("no thanks", EACH));
+        for message in of_mallory {
+            assert!(
+                message["text"].is_null() && message["sender"] == "(erased)",
+                "{message}"
+            );
+        }
+    }
+    cluster.verify().await.unwrap();
+}
