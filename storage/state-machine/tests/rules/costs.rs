@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use quorate_state_machine::accounts::erasure;
 use quorate_state_machine::bus::consumers::{Peek, Peeked, Queue, Taken};
 use quorate_state_machine::bus::records::{ListRecords, PutRecord};
 use quorate_state_machine::engine::apply::{Response, Swept};
@@ -308,6 +309,61 @@ const VERSION_5: (&str, usize) = ("raise-version 5", 1);
 const MENTION_IN_1: &str = "@ida send r look thread=1 mentions=max";
 const MENTION_IN_2: &str = "@ida send r look thread=2 mentions=max";
 const REPLY_IN_1: &str = "@max send r yes thread=1";
+
+#[test]
+fn moderation_elsewhere_adds_nothing_to_a_send() {
+    let elsewhere = [
+        ("create-user eve", 1),
+        ("create-user old", 1),
+        ("suspend eve spam until=9000", 1),
+        ("erase-user old", 1),
+        ("@ida create-room slow group", 1),
+        ("@ida update-room slow send=members slow=1000", 1),
+        ("put-check words https://a.example", 1),
+    ];
+    let costs = |lines: &[(&str, usize)]| {
+        let counting = Counting::new(&world_with_threads(&[&[VERSION_5], lines].concat()));
+        let mut state = Overlay::new(&counting);
+        let send = scripts::envelope("@max send r hello client_id=1");
+        let outcome = apply(&mut state, EntryMeta::default(), send);
+        outcome.unwrap().response.unwrap();
+        let written = state.into_changes().len();
+        (counting.gets.get(), counting.pairs.get(), written)
+    };
+    assert_eq!(costs(&[]), (8, 0, 4));
+    assert_eq!(costs(&elsewhere), (8, 0, 4));
+    // Slow mode reads and writes the time of the sender's last message.
+    assert_eq!(costs(&[("@ida update-room r slow=1000", 1)]), (9, 0, 5));
+}
+
+#[test]
+fn a_step_of_an_erasure_costs_the_same_in_a_long_room() {
+    let rows_read = |messages| {
+        let lines = [
+            VERSION_5,
+            ("@ida send r x", messages),
+            ("@max send r y", 40),
+            ("erase-user max", 1),
+        ];
+        let mut world = world_with_threads(&lines);
+        let (mut by_leader, mut by_replica) = (0, 0);
+        loop {
+            let counting = Counting::new(&world);
+            let Some(step) = erasure::next_step(&counting, SpaceId::MAIN, 0).unwrap() else {
+                return (by_leader, by_replica);
+            };
+            by_leader = by_leader.max(counting.gets.get() + counting.pairs.get());
+            let (counting, step) = (Counting::new(&world), envelope(Caller::Root, step.into()));
+            apply(&mut Overlay::new(&counting), EntryMeta::default(), step.clone()).unwrap();
+            by_replica = by_replica.max(counting.gets.get() + counting.pairs.get());
+            world.apply(EntryMeta::default(), &step).response.unwrap();
+        }
+    };
+    let (by_leader, by_replica) = rows_read(9000);
+    // The leader stops after 8,192 rows, and reads them 64 at a time.
+    assert!((8192..8192 + 64 + 10).contains(&by_leader), "{by_leader}");
+    assert_eq!(by_replica, rows_read(100).1);
+}
 
 #[test]
 fn a_reply_costs_the_same_however_many_mentions_wait_in_other_threads() {

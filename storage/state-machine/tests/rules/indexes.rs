@@ -1,12 +1,12 @@
 //! Tests that the indexes of cluster version 5 change no query result and leave no rows behind, no matter when the
-//! version is raised.
+//! version is raised. [`check`] compares the indexes of any state with the rows that they point to.
 
 use std::collections::BTreeSet;
 
 use quorate_state_machine::bus::consumers::Taken;
 use quorate_state_machine::engine::keys::{Key, at};
 use quorate_state_machine::feeds::changes::{ChangeKind, ChangeSelector, Item, ListChanges, Start};
-use quorate_state_machine::{Caller, EntryMeta, GetSummary};
+use quorate_state_machine::{Caller, EntryMeta, GetSummary, UserId};
 
 use crate::bus::{count, run, store_status};
 use crate::costs::world_with_threads;
@@ -14,6 +14,66 @@ use crate::scripts::envelope;
 use crate::world::World;
 
 const RAISE: &str = "raise-version 5";
+
+/// Checks that every row has the rows that it depends on. It does not hold after a very large room was deleted.
+pub(crate) fn check(world: &World) {
+    let view = world.memory.snapshot();
+    let keys: Vec<Key<'_>> = view.iter().map(|(key, _)| Key::decode(key).unwrap().1).collect();
+    let user = |user| Key::User(at::User { user });
+    let room = |room| Key::Room(at::Room { room });
+    let message = |room, seq| Key::Message(at::Message { room, seq });
+    macro_rules! any {
+        ($($pattern:tt)*) => {
+            keys.iter().any(|key| matches!(key, $($pattern)*))
+        };
+    }
+    for key in &keys {
+        let has = |other| keys.contains(&other);
+        let is_sound = match *key {
+            Key::User(it) => any!(Key::LookAlike(other) if other.user == it.user) || any!(Key::LookAlikeBackfill(_)),
+            Key::LookAlike(at::LookAlike { user: id, .. })
+            | Key::Cleanup(at::Cleanup { user: id })
+            | Key::Admin(at::Admin { user: id })
+            | Key::Devices(at::Devices { user: id })
+            | Key::Eager(at::Eager { user: id })
+            | Key::Own(at::Own { user: id, .. })
+            | Key::UserSession(at::UserSession { user: id, .. }) => has(user(id)),
+            Key::Usage(it) => it.user == UserId::ROOT || has(user(it.user)),
+            Key::SuspensionEnd(it) => has(Key::Suspension(at::Suspension { user: it.user })),
+            Key::PendingErasure(it) => has(Key::Erasure(at::Erasure { user: it.user })),
+            Key::Member(it) => has(room(it.room)) && has(Key::UserName(at::UserName { name: it.user })),
+            Key::UserRoom(it) => has(user(it.user)) && has(Key::RoomName(at::RoomName { name: it.room })),
+            Key::Invitation(at::Invitation { room, user }) => {
+                has(Key::UserInvitation(at::UserInvitation { user, room }))
+            }
+            Key::UserInvitation(at::UserInvitation { user, room }) => {
+                has(Key::Invitation(at::Invitation { room, user }))
+            }
+            Key::Message(at::Message { room: id, .. }) | Key::LastSent(at::LastSent { room: id, .. }) => has(room(id)),
+            Key::MessageRevision(it) => has(message(it.room, it.seq)),
+            Key::Pin(it) => has(message(it.room, it.seq)),
+            Key::Reacted(at::Reacted { room, seq, .. }) => has(Key::Reactions(at::Reactions { room, seq })),
+            Key::Reactions(it) => any!(Key::Reacted(own) if (own.room, own.seq) == (it.room, it.seq)),
+            Key::ThreadMention(at::ThreadMention { room, user, seq, .. }) => {
+                has(Key::Mention(at::Mention { room, user, seq }))
+            }
+            Key::RoomReport(it) => has(room(it.room)) && has(Key::Report(at::Report { rev: it.rev })),
+            Key::FileRoom(at::FileRoom { file, room }) => {
+                has(Key::RoomFile(at::RoomFile { room, file }))
+                    && has(Key::File(at::File { file })) != has(Key::RemovedFile(at::RemovedFile { file }))
+            }
+            Key::RoomFile(at::RoomFile { room, file }) => has(Key::FileRoom(at::FileRoom { file, room })),
+            Key::Unnamed(it) => has(Key::File(at::File { file: it.file })),
+            Key::Content(_) => any!(Key::File(_)),
+            Key::Dedup(it) => any!(Key::DedupExpiry(end) if (end.caller, end.key) == (it.caller, it.key)),
+            Key::DedupExpiry(at::DedupExpiry { caller, key, .. }) => has(Key::Dedup(at::Dedup { caller, key })),
+            Key::Waiter(it) => any!(Key::HomeWaiter(home) if (home.lock, home.since) == (it.lock, it.since)),
+            Key::HomeWaiter(at::HomeWaiter { lock, since, .. }) => has(Key::Waiter(at::Waiter { lock, since })),
+            _ => true,
+        };
+        assert!(is_sound, "{key:?} lacks a row that it depends on");
+    }
+}
 
 /// Reads the whole change feed in small pages.
 fn feed(world: &World, events: Option<BTreeSet<ChangeKind>>) -> Vec<Item> {

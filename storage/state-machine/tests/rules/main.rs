@@ -14,6 +14,7 @@ mod format_1;
 mod indexes;
 mod line;
 mod locks;
+mod moderation;
 mod new_epoch;
 mod overlay;
 mod properties;

@@ -16,6 +16,7 @@ use quorate_state_machine::{
     RoomCursor, RoomId, SendMessages, Seq, SpaceId, Summary, Tick, TrimJournal, Unread, UpdateUser, UserId,
 };
 
+use crate::moderation::random::moderation_history;
 use crate::random::{Entry, envelope, history, message_history};
 use crate::world::{World, root};
 
@@ -312,7 +313,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn replicas_agree_and_entry_boundaries_do_not_matter(mut entries in history()) {
+    fn replicas_agree_and_entry_boundaries_do_not_matter(mut entries in prop_oneof![3 => history(), 1 => moderation_history(true)]) {
         // Receipts in one entry share a revision by design, so keep only the first receipt command of each entry.
         for (_, commands) in &mut entries {
             let mut has_receipt = false;
@@ -333,7 +334,7 @@ proptest! {
     }
 
     #[test]
-    fn the_journal_names_every_revision(entries in prop_oneof![history(), message_history()], after in any::<prop::sample::Index>()) {
+    fn the_journal_names_every_revision(entries in prop_oneof![2 => history(), 2 => message_history(), 1 => moderation_history(true)], after in any::<prop::sample::Index>()) {
         let mut world = World::default();
         run(&mut world, &entries);
         let revisions: Vec<u64> = journal_of(&world).iter().map(|change| change.rev.0).collect();
@@ -362,7 +363,7 @@ proptest! {
     }
 
     #[test]
-    fn a_snapshot_plus_the_remaining_entries_equals_a_full_replay(entries in prop_oneof![history(), message_history()], cut in any::<prop::sample::Index>()) {
+    fn a_snapshot_plus_the_remaining_entries_equals_a_full_replay(entries in prop_oneof![2 => history(), 2 => message_history(), 1 => moderation_history(true)], cut in any::<prop::sample::Index>()) {
         let cut = cut.index(entries.len() + 1);
         let mut all = World::default();
         let outcomes = run(&mut all, &entries);
@@ -475,7 +476,7 @@ proptest! {
     }
 
     #[test]
-    fn a_stream_can_be_cut_anywhere(entries in prop_oneof![history(), message_history()], limit in 1..4u32) {
+    fn a_stream_can_be_cut_anywhere(entries in prop_oneof![2 => history(), 2 => message_history(), 1 => moderation_history(false)], limit in 1..4u32) {
         let mut world = World::default();
         // Each room has a reader that polls after every entry, and starts over if the room has been recreated.
         let mut readers: Vec<Option<(u64, Vec<RoomChange>, Position)>> = vec![None; ROOMS.len()];
@@ -543,7 +544,7 @@ proptest! {
 
     /// A client that loads an overview and then follows the feed ends up with the same data that queries return.
     #[test]
-    fn an_overview_plus_the_feed_matches_the_state(entries in prop_oneof![history(), message_history()], poll_every in 1..5usize) {
+    fn an_overview_plus_the_feed_matches_the_state(entries in prop_oneof![2 => history(), 2 => message_history(), 1 => moderation_history(false)], poll_every in 1..5usize) {
         let mut world = World::default();
         let mut readers: BTreeMap<&str, Follower> = BTreeMap::new();
         let last = entries.len() - 1;
@@ -645,7 +646,7 @@ proptest! {
     }
 
     #[test]
-    fn entries_survive_encoding_and_decoding(entries in history(), lone in envelope()) {
+    fn entries_survive_encoding_and_decoding(entries in prop_oneof![9 => history(), 1 => moderation_history(true)], lone in envelope()) {
         for (meta, commands) in entries {
             let encoded: Vec<Vec<u8>> = commands.iter().map(Envelope::encode).collect();
             let packed = PackedEntry { meta, commands: encoded.iter().map(Vec::as_slice).collect() };
@@ -663,7 +664,7 @@ proptest! {
     }
 
     #[test]
-    fn outcomes_are_encoded_without_their_events(entries in history()) {
+    fn outcomes_are_encoded_without_their_events(entries in prop_oneof![9 => history(), 1 => moderation_history(true)]) {
         for outcome in run(&mut World::default(), &entries) {
             let travelled = Outcome::decode(&outcome.encode(VERSION_MAX)).unwrap();
             prop_assert_eq!(travelled, Outcome { events: Vec::new(), touched: Vec::new(), topics: Vec::new(), ..outcome });

@@ -9,6 +9,7 @@ pub(crate) mod bus;
 mod chat;
 pub(crate) mod consumers;
 mod engine;
+mod erasure;
 mod feeds;
 mod moderation;
 mod push;
@@ -43,6 +44,7 @@ scripts! {
     audit
     bans
     changes
+    checks
     cleanup
     client_ids
     conditions
@@ -51,8 +53,12 @@ scripts! {
     direct_rooms
     edits
     elections
+    erasure
+    erasure_marks
     expiry
+    export
     feed_of_changes
+    file_removal
     files
     former_accounts
     grants
@@ -66,6 +72,7 @@ scripts! {
     keeping
     lock_replays
     locks
+    look_alikes
     members
     names
     news
@@ -75,16 +82,19 @@ scripts! {
     passwords
     pins
     policy
+    posting
     quotas
     reaction_removal
     reactions
     receipts
     records
+    room_reports
     rooms
     sending
     services
     sessions
     shared_locks
+    suspensions
     threads
     transactions
     user_data

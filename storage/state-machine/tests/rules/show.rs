@@ -8,7 +8,10 @@ use quorate_state_machine::engine::apply::{
     Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Response, Sent, SentBatch, SessionCreated, Swept,
     VersionRaised,
 };
+use quorate_state_machine::entity::Posting;
 use quorate_state_machine::feeds::audit::Record;
+use quorate_state_machine::moderation::checks::Check;
+use quorate_state_machine::moderation::reports::Report;
 use quorate_state_machine::{
     Event, EventBody, FeedEvent, FeedEventBody, FeedPage, FencingToken, ListPage, Lock, LockWait, Member, Message,
     MessageRevision, Outcome, PageBounds, Pinned, Position, QueryResult, Reaction, Rejection, Revision, Role, Room,
@@ -46,7 +49,7 @@ pub(crate) fn response(response: &Response) -> String {
     match response {
         Response::User(user) => self::user(user),
         Response::Room(room) => self::room(room),
-        Response::Check(check) => format!("check {} rev={}", check.settings.check, check.rev),
+        Response::Check(check) => self::check(check),
         Response::Policy(policy) => self::policy(policy),
         Response::Member(Joined { member, invited, .. }) if invited.0 => format!("invited {}", member.user),
         Response::Member(Joined { member, created, .. }) => {
@@ -86,6 +89,9 @@ pub(crate) fn response(response: &Response) -> String {
             sender,
         }) => {
             format!("sent {room} seq={seq} rev={rev} at={sent_at_ms} by={sender}")
+        }
+        Response::SentBatch(SentBatch { room, seqs, rev }) if seqs.len() > 100 => {
+            format!("sent {room} ({} seqs) rev={rev}", seqs.len())
         }
         Response::SentBatch(SentBatch { room, seqs, rev }) => {
             let seqs: Vec<String> = seqs.iter().map(Seq::to_string).collect();
@@ -187,11 +193,13 @@ fn unread(unread: &Unread) -> String {
 }
 
 pub(crate) fn file(file: &File) -> String {
-    format!(
-        "file {} of {} bytes",
-        u128::from_be_bytes(file.id.0),
-        file.content.bytes
-    )
+    let id = u128::from_be_bytes(file.id.0);
+    let mut line = match file.is_removed() {
+        true => format!("removed file {id}"),
+        false => format!("file {id} of {} bytes", file.content.bytes),
+    };
+    optional(&mut line, "name", file.name.as_ref());
+    line
 }
 
 pub(crate) fn thread(thread: &Thread) -> String {
@@ -261,8 +269,11 @@ pub(crate) fn quoted(text: &str) -> String {
     }
 }
 
-fn refused(Rejection { code, detail, .. }: &Rejection) -> String {
-    format!("refused {code:?}: {detail}")
+fn refused(rejection: &Rejection) -> String {
+    let mut line = format!("refused {:?}", rejection.code);
+    optional(&mut line, "cause", rejection.cause.0.map(|cause| cause.name()));
+    optional(&mut line, "wait_s", rejection.wait_s.0);
+    format!("{line}: {}", rejection.detail)
 }
 
 pub(crate) fn optional(line: &mut String, name: &str, value: Option<impl std::fmt::Display>) {
@@ -312,6 +323,9 @@ pub(crate) fn room(room: &Room) -> String {
     optional(&mut line, "join", room.join.0.map(|join| format!("{join:?}")));
     optional(&mut line, "keeps", room.retention.0.map(|kept| format!("{kept:?}")));
     optional(&mut line, "attributes", room.attributes.as_ref());
+    if room.posting.0 != Posting::default() {
+        write!(line, " send={:?} slow={}", room.posting.0.send, room.posting.0.slow_ms).unwrap();
+    }
     line
 }
 
@@ -439,4 +453,27 @@ pub(crate) fn policy(policy: &quorate_state_machine::policy::Policy) -> String {
         policy.guest_issuers,
         policy.rev
     )
+}
+
+pub(crate) fn report(it: &Report) -> String {
+    let mut line = format!("report {} of {} in {}", it.report, it.seq, it.room);
+    write!(line, " by={:?} {:?} at={}", it.by, it.reason, it.at_ms).unwrap();
+    optional(&mut line, "dismissed", it.is_dismissed.then_some(true));
+    for (name, shown) in [("now", &it.message), ("copy", &it.copy)] {
+        optional(&mut line, name, shown.as_ref().map(|it| format!("({})", message(it))));
+    }
+    line
+}
+
+pub(crate) fn check(check: &Check) -> String {
+    let it = &check.settings;
+    let mut line = format!("check {} rev={} {}", it.check, check.rev, it.endpoint.url);
+    write!(
+        line,
+        " secret={} timeout={} {:?}",
+        it.endpoint.secret[0], it.timeout_ms, it.on_failure
+    )
+    .unwrap();
+    optional(&mut line, "room", it.room.as_ref());
+    line
 }

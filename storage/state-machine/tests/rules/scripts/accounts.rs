@@ -4,6 +4,7 @@ use quorate_state_machine::accounts::cleanup::ContinueCleanup;
 use quorate_state_machine::accounts::presence::FindWatchable;
 use quorate_state_machine::accounts::users::UpdateGuest;
 use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::policy::{GetPolicy, Preset, UpdatePolicy};
 use quorate_state_machine::{
     AllowPassword, BlockUser, Caller, CheckPasswordToken, Command, CreateSession, CreateUser, DeleteUser,
@@ -123,6 +124,10 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
         "policy" => show::answer(&world.query(caller, GetPolicy::default()), |policy| {
             vec![show::policy(policy)]
         }),
+        "sign-up-names" => {
+            let asked = CheckSignUpNames::new(word(part), part.take("display_name"));
+            show::answer(&world.query(caller, asked), |()| vec!["allowed".to_owned()])
+        }
         "who-am-i" => show::answer(&world.query(caller, WhoAmI), |me| vec![me.user.clone()]),
         "sessions" => {
             let answered = world.query(

@@ -1,7 +1,10 @@
 //! Script verbs for rooms, members, messages, receipts and files.
 
+use quorate_state_machine::chat::members::CheckTyping;
+use quorate_state_machine::chat::posting::UpdatePosting;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::entity::Senders;
 use quorate_state_machine::moderation::bulk_redactions::Sender;
 use quorate_state_machine::{
     Caller, Command, CreateRoom, DeleteRoom, EditMessage, FindRooms, GetMessage, GetRoom, GetStatus, GetThread,
@@ -31,27 +34,10 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             members: comma_list(part, "members"),
             attributes: part.take("attributes"),
         }),
-        "update-room" => Command::UpdateRoom(UpdateRoom {
-            room: word(part),
-            title: patch(part, "title"),
-            attributes: patch(part, "attributes"),
-            join: Since(match part.take("join").as_deref() {
-                None => Patch::Keep,
-                Some("open") => Patch::Set(Join::Open),
-                Some("invite") => Patch::Set(Join::Invite),
-                Some(_) => Patch::Remove,
-            }),
-            retention: Since(
-                match (part.number("keep"), part.number("keep_ms"), part.take("keep_all")) {
-                    (None, None, None) => Patch::Keep,
-                    (_, _, Some(_)) => Patch::Remove,
-                    (messages, age_ms, None) => Patch::Set(RetentionPatch {
-                        age_ms: age_ms.map_or(Patch::Keep, Patch::Set),
-                        messages: messages.map_or(Patch::Keep, Patch::Set),
-                    }),
-                },
-            ),
-        }),
+        "update-room" => match (update_room(part), senders(part), part.number("slow")) {
+            (update, None, None) => update.into(),
+            (update, send, slow_ms) => UpdatePosting::new(update, send, slow_ms).into(),
+        },
         "delete-room" => Command::DeleteRoom(DeleteRoom { room: word(part) }),
         "direct" => Command::OpenDirect(OpenDirect { user: word(part) }),
         "put-member" => Command::PutMember(PutMember {
@@ -124,7 +110,11 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         }),
         "upload" => {
             let (id, content) = (word(part).parse().unwrap(), word(part));
-            files::upload(id, &content, part.number("quota").unwrap_or(u64::MAX))
+            let mut upload = files::upload(id, &content, part.number("quota").unwrap_or(u64::MAX));
+            if let Command::AddFile(upload) = &mut upload {
+                upload.file.name = part.take("name");
+            }
+            upload
         }
         "sweep-files" => quorate_state_machine::SweepFiles.into(),
         _ => return None,
@@ -160,6 +150,9 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
                 show::list(members, show::member)
             })
         }
+        "typing" => show::answer(&world.query(caller, CheckTyping { room: word(part) }), |_| {
+            vec!["allowed".to_owned()]
+        }),
         "invited" => show::answer(&world.query(caller, ListInvited { room: word(part) }), debug),
         "invitations" => show::answer(&world.query(caller, ListInvitations), debug),
         "get-message" => {
@@ -276,6 +269,39 @@ pub(super) fn batch(part: &mut Part, more: &mut [Part]) -> Command {
         room,
         messages: messages.into_iter().cycle().take(count).collect(),
         batch: true,
+    })
+}
+
+fn update_room(part: &mut Part) -> UpdateRoom {
+    UpdateRoom {
+        room: word(part),
+        title: patch(part, "title"),
+        attributes: patch(part, "attributes"),
+        join: Since(match part.take("join").as_deref() {
+            None => Patch::Keep,
+            Some("open") => Patch::Set(Join::Open),
+            Some("invite") => Patch::Set(Join::Invite),
+            Some(_) => Patch::Remove,
+        }),
+        retention: Since(
+            match (part.number("keep"), part.number("keep_ms"), part.take("keep_all")) {
+                (None, None, None) => Patch::Keep,
+                (_, _, Some(_)) => Patch::Remove,
+                (messages, age_ms, None) => Patch::Set(RetentionPatch {
+                    age_ms: age_ms.map_or(Patch::Keep, Patch::Set),
+                    messages: messages.map_or(Patch::Keep, Patch::Set),
+                }),
+            },
+        ),
+    }
+}
+
+fn senders(part: &mut Part) -> Option<Senders> {
+    part.take("send").map(|senders| match senders.as_str() {
+        "all" => Senders::All,
+        "members" => Senders::Members,
+        "moderators" => Senders::Moderators,
+        other => panic!("{other} is no value of send"),
     })
 }
 

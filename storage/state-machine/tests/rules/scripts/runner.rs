@@ -13,10 +13,11 @@ use quorate_state_machine::{
     TrimJournal,
 };
 
-use super::{accounts, bus, chat, consumers, engine, feeds, moderation, push, word};
+use super::{accounts, bus, chat, consumers, engine, erasure, feeds, moderation, push, word};
 use crate::line::{Line, Part};
-use crate::show;
+use crate::moderation::{erasure_step, leader_step};
 use crate::world::{World, root};
+use crate::{indexes, show};
 
 /// Parses a command. Returns `None` if the verb belongs to another file.
 type ParseCommand = fn(&str, &mut Part) -> Option<Command>;
@@ -29,6 +30,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     chat::command,
     consumers::command,
     engine::command,
+    erasure::command,
     feeds::command,
     moderation::command,
     push::command,
@@ -39,6 +41,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     chat::query,
     consumers::query,
     engine::query,
+    erasure::query,
     feeds::query,
     moderation::query,
     push::query,
@@ -55,6 +58,8 @@ pub(super) struct Runner {
     tokens: BTreeMap<String, Vec<FencingToken>>,
     /// The lock id and starting revision of each wait, by lock name and owner.
     waits: BTreeMap<(String, String), (LockId, Revision)>,
+    /// The step of an erasure that `plan-step` has read, and that `apply-step` applies.
+    planned: Option<Envelope>,
     /// The commands applied so far.
     pub(super) commands: Vec<(EntryMeta, Envelope)>,
 }
@@ -85,6 +90,10 @@ impl Runner {
             if let Some(claim) = claim {
                 self.command(&root(claim), false);
             }
+            return lines;
+        }
+        if let Some(lines) = self.leader_verb(&line.verb, &mut part, &caller) {
+            assert_consumed(text, &[part]);
             return lines;
         }
         if line.verb == "wait-of" {
@@ -123,6 +132,31 @@ impl Runner {
             command,
         };
         self.command(&envelope, with_events)
+    }
+
+    /// Runs a verb that does what the leader does by itself. Returns `None` for any other verb.
+    fn leader_verb(&mut self, verb: &str, part: &mut Part, caller: &Caller) -> Option<Vec<String>> {
+        Some(match verb {
+            "plan-step" => {
+                self.planned = erasure_step(&self.world, self.meta.elapsed_ms);
+                vec![self.planned.as_ref().map_or("nothing to do", |_| "planned").to_owned()]
+            }
+            "apply-step" => {
+                let (caller, step) = (caller.clone(), self.planned.clone().unwrap());
+                self.command(&Envelope { caller, ..step }, part.take("events").is_some())
+            }
+            "finish-work" => {
+                let mut steps = 0;
+                while let Some(step) = leader_step(&self.world, self.meta.elapsed_ms) {
+                    self.command(&step, false);
+                    steps += 1;
+                    assert!(steps < 100, "the work does not end");
+                }
+                indexes::check(&self.world);
+                vec![format!("steps={steps}")]
+            }
+            _ => return None,
+        })
     }
 
     fn parse(&self, verb: &str, part: &mut Part, more: &mut [Part]) -> Command {
@@ -185,6 +219,8 @@ impl Runner {
                     | Command::TakeDeliveries(_)
                     | Command::SettleDeliveries(_)
                     | Command::Requeue(_)
+                    | Command::ContinueCleanup(_)
+                    | Command::ContinueErasure(_)
             );
             assert!(
                 same || envelope.idempotency.is_some() || invisible,
@@ -207,6 +243,10 @@ impl Runner {
                     | Command::ShareLock(_)
                     | Command::ReleaseLock(_)
                     | Command::BreakLock(_)
+                    | Command::SuspendUser(_)
+                    | Command::EraseUser(_)
+                    | Command::ContinueErasure(_)
+                    | Command::DeleteFile(_)
             );
             assert!(named.len() == 1 || may_take_more, "{envelope:?}");
             assert!(outcome.response.is_ok() && !outcome.replayed, "{envelope:?}");
