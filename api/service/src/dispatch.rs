@@ -4,11 +4,14 @@
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{
     AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, Query, QueryResult,
-    SpaceId, TypedCommand, TypedQuery,
+    Rejection, SpaceId, TypedCommand, TypedQuery,
 };
+
+use std::time::Instant;
 
 use crate::admission::budget::Share;
 use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, query_of};
+use crate::checks;
 use crate::context::{Context, Request};
 use crate::error::Error;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
@@ -142,10 +145,13 @@ impl Service {
     /// points to `path_and_query` on the leader.
     pub async fn propose(
         &self,
-        envelope: Envelope,
+        mut envelope: Envelope,
         options: WriteOptions,
         path_and_query: &str,
     ) -> Result<Committed<Done>, Error> {
+        if self.checks.may_apply(&self.replica, &envelope) {
+            Box::pin(checks::run(self, &mut envelope, options.deadline, path_and_query)).await?;
+        }
         let proposed = self.replica.write(envelope, options);
         let written = tokio::time::timeout_at(deadline_with_slack(options.deadline), proposed)
             .await
@@ -181,6 +187,29 @@ impl Service {
             Err(large) => Box::pin(self.read_large(request, query, large, options)).await?,
         };
         self.accept(context, answered, share)
+    }
+
+    /// Runs a small query for the node itself, without the limits and the audit of a client's read. The inner error is the
+    /// query's refusal.
+    pub async fn query<Q: TypedQuery>(
+        &self,
+        path_and_query: &str,
+        caller: &Caller,
+        question: Q,
+        level: Level,
+        deadline: Instant,
+    ) -> Result<Result<Q::Answer, Rejection>, Error> {
+        let options = ReadOptions {
+            deadline,
+            level,
+            min_position: None,
+        };
+        let asked = self.replica.ask(caller.clone(), question, options);
+        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
+            .map_err(|error| Error::from_replica(error, true, path_and_query))?;
+        Ok(answered.answer)
     }
 
     /// Like `read`, but never waits for a permit. Returns `None` if the result is large.

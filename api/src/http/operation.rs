@@ -203,6 +203,7 @@ pub(crate) enum Content {
     Text(&'static str),
     /// Opaque bytes.
     Bytes,
+    Zip,
     /// A file, with the media type that it was uploaded with.
     File,
     /// Server-Sent Events. The schema has one field for each kind of event.
@@ -222,8 +223,10 @@ fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
 const COMMON_ERRORS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
 
 /// The errors that any route can return if it needs a concurrency permit and access to the replicated state.
-const ADMISSION_ERRORS: [Kind; 6] = [
+const ADMISSION_ERRORS: [Kind; 7] = [
     Kind::Refused(Code::Unauthenticated),
+    // A suspended user gets this on every route.
+    Kind::Refused(Code::Forbidden),
     Kind::Refused(Code::RateLimited),
     Kind::Overloaded,
     Kind::NoLeader,
@@ -528,6 +531,10 @@ impl Operation {
     /// Adds a binary response with its SHA-256 digest in a header.
     pub(crate) fn bytes(self) -> Self {
         self.add_response(200, Content::Bytes, &[X_SHA256])
+    }
+
+    pub(crate) fn zip(self) -> Self {
+        self.add_response(200, Content::Zip, &[])
     }
 
     /// Adds the responses of a download: the whole file (200), a range (206), or not modified (304).

@@ -5,7 +5,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::cleanup;
+use crate::accounts::{cleanup, erasure};
 use crate::chat::files;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, at};
@@ -141,7 +141,7 @@ impl Rules for PrepareDiskErasure {
     }
 }
 
-/// Returns whether the leader has yet to finish deleting a user, a bulk redaction, or releasing a deleted room's files.
+/// Returns whether the leader has yet to finish deleting a user or a file, a bulk redaction, or releasing a deleted room's files.
 fn is_deleting<V: View>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     for group in [KeyGroup::all::<at::Purging>(), KeyGroup::all::<at::DroppedRoom>()] {
         let range = group.range(space);
@@ -149,7 +149,7 @@ fn is_deleting<V: View>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
             return Ok(true);
         }
     }
-    cleanup::is_due(view, space)
+    Ok(cleanup::is_due(view, space)? || erasure::is_due(view, space)?)
 }
 
 /// Reads the latest request. Admins only.

@@ -6,6 +6,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
+use crate::accounts::erasure::ERASED_NAME;
 use crate::chat::history::StoredPage;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -141,7 +142,12 @@ impl Rules for RemoveReaction {
 }
 
 /// Adds the reaction `key` to the row `own` if `there` is true, and otherwise removes it.
-fn set<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: String, there: bool) -> Result<(), Stop> {
+pub(crate) fn set<V: View>(
+    context: &mut Context<'_, V>,
+    own: at::Reacted,
+    key: String,
+    there: bool,
+) -> Result<(), Stop> {
     let at::Reacted { room, seq, user } = own;
     let all = at::Reactions { room, seq };
     let mut counts = context.read().row(all)?.unwrap_or_default();
@@ -196,6 +202,7 @@ fn set<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: String, the
     // Use the current name, or the stored one if the user was deleted.
     let user = match user == context.caller.id {
         true => context.caller.name.clone(),
+        false if context.read().row(at::Erasure { user })?.is_some() => ERASED_NAME.to_owned(),
         false => context.read().row(at::User { user })?.map_or(mine.user, |row| row.name),
     };
     context.emit_and_record(
@@ -209,6 +216,17 @@ fn set<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: String, the
         },
     )?;
     Ok(())
+}
+
+/// Returns whether anybody reacts to the message with this key.
+pub(crate) fn is_in_use<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    key: &str,
+) -> Result<bool, Fatal> {
+    let row = read.row(at::Reactions { room, seq })?.unwrap_or_default();
+    Ok(row.keys.iter().any(|(other, _)| other == key))
 }
 
 /// Returns the keys of a user's reactions to a message.

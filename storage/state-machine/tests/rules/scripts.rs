@@ -9,6 +9,7 @@ pub(crate) mod bus;
 mod chat;
 pub(crate) mod consumers;
 mod engine;
+mod erasure;
 mod feeds;
 mod moderation;
 mod push;
@@ -43,6 +44,7 @@ scripts! {
     audit
     bans
     changes
+    checks
     cleanup
     client_ids
     conditions
@@ -52,8 +54,12 @@ scripts! {
     disk_erasure
     edits
     elections
+    erasure
+    erasure_marks
     expiry
+    export
     feed_of_changes
+    file_removal
     files
     former_accounts
     grants
@@ -67,6 +73,7 @@ scripts! {
     keeping
     lock_replays
     locks
+    look_alikes
     members
     names
     news
@@ -76,16 +83,19 @@ scripts! {
     passwords
     pins
     policy
+    posting
     quotas
     reaction_removal
     reactions
     receipts
     records
+    room_reports
     rooms
     sending
     services
     sessions
     shared_locks
+    suspensions
     threads
     transactions
     user_data

@@ -1,7 +1,7 @@
 import type { EventOf } from "../events.js";
 import type { QuorateError } from "../error.js";
 import type { FileInfo } from "../client/files.js";
-import type { Message, NewMessage, Reaction } from "../types.js";
+import type { Me, Message, NewMessage, Reaction } from "../types.js";
 
 /** A message to send. The text is optional if there are files. */
 export interface Draft extends Partial<Omit<NewMessage, "files">> {
@@ -57,6 +57,7 @@ export type LoadedMessage = Message & { reactions?: readonly Reaction[]; replies
 export interface CurrentUser {
   readonly user: string;
   readonly id: number;
+  readonly role: Me["role"];
 }
 
 export function toStored(message: LoadedMessage, me: CurrentUser): StoredMessage {
@@ -75,22 +76,31 @@ export function keyOf(clientId: string | undefined): string {
 }
 
 /**
- * Applies an edit event, unless the message is redacted or already has that revision. An edit event carries the
- * message's latest text, so an earlier event may already have delivered the same revision.
+ * Applies an edit event, unless the message is redacted or has a later revision. The same revision counts, because the
+ * store removes a deleted file or the mention of an erased user without giving the message a new one.
  */
 export function applyEdit<M extends Message>(
   message: M,
-  { rev, text, edited_at, mentions }: EventOf<"edit">["data"],
+  { rev, text, edited_at, mentions, files = message.files }: EventOf<"edit">["data"],
 ): M {
-  if (rev <= message.rev || message.redacted_at !== undefined) {
+  if (rev < message.rev || message.redacted_at !== undefined) {
     return message;
   }
-  return { ...message, rev, text, edited_at, mentions };
+  return { ...message, rev, text, edited_at, mentions, files };
 }
 
-export function applyRedaction<M extends Message>(message: M, { rev, redacted_at }: EventOf<"redact">["data"]): M {
+export function applyRedaction<M extends Message>(
+  message: M,
+  { rev, redacted_at, sender = message.sender }: EventOf<"redact">["data"],
+): M {
   const cleared = { text: undefined, mentions: undefined, attributes: undefined, files: undefined };
-  return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
+  return {
+    ...message,
+    ...cleared,
+    sender,
+    rev: Math.max(rev, message.rev),
+    redacted_at: redacted_at ?? message.sent_at,
+  };
 }
 
 export function applyReaction(

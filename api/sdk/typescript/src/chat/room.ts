@@ -1,6 +1,8 @@
+import type { BodyOf, ResponseOf } from "../client/calls.js";
 import type { FeedEvent } from "../events.js";
 import type { Draft, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
+import { paginate } from "../client/paginate.js";
 import type { Quorate } from "../client/quorate.js";
 import { Receipts } from "./receipts.js";
 import { type ChangeBatcher, Store, evictUnwatched } from "../util/store.js";
@@ -9,6 +11,9 @@ import { Thread } from "./thread.js";
 import { type Page, Timeline } from "./timeline.js";
 import type { Pin, Summary } from "../types.js";
 import { TypingReporter, TypingUsers } from "./typing.js";
+
+export type Posting = Pick<BodyOf<"patch", "/v1/rooms/{room}">, "send" | "slow_ms">;
+export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"][number];
 
 /** The parts of the `Chat` that a room needs. */
 export interface RoomContext {
@@ -20,6 +25,8 @@ export interface RoomContext {
   summaryChanged(): void;
   /** Called when the room starts loading messages. */
   loadStarted(room: Room): void;
+  /** Called when the sender of a message turns out to be erased. */
+  senderErased(id: number): void;
 }
 
 interface PageStart {
@@ -86,6 +93,12 @@ export class Room extends Store {
 
   get title(): string {
     return this.#summary.title ?? this.peer ?? this.name;
+  }
+
+  /** False if the room is read-only for the user, who can then neither send nor edit. */
+  get maySend(): boolean {
+    const { send, role } = this.#summary;
+    return send !== "moderators" || role !== "member" || this.#context.me().role === "admin";
   }
 
   /** How many messages the user has not read. */
@@ -250,6 +263,30 @@ export class Room extends Store {
     return this.#receipts.load();
   }
 
+  /** Sets who may send, and the wait of slow mode (0 turns it off). For owners and moderators. */
+  async setPosting(posting: Posting): Promise<void> {
+    await this.#context.quorate.patch("/v1/rooms/{room}", { path: { room: this.name }, body: posting });
+  }
+
+  /** Reports a message to the admins and the room's moderators. */
+  async report(seq: number, reason: string): Promise<void> {
+    const path = { room: this.name, seq };
+    await this.#context.quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
+  }
+
+  /** Yields the room's open reports. For owners and moderators. */
+  reports(): AsyncGenerator<RoomReport, void> {
+    return paginate(
+      (query) => this.#context.quorate.get("/v1/rooms/{room}/reports", { path: { room: this.name }, query }),
+      ({ reports }) => reports,
+    );
+  }
+
+  /** Takes a report off the room's list. It stays open for the admins. */
+  async dismissReport(report: number): Promise<void> {
+    await this.#context.quorate.delete("/v1/rooms/{room}/reports/{report}", { path: { room: this.name, report } });
+  }
+
   /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true): Promise<void> {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
@@ -340,6 +377,9 @@ export class Room extends Store {
         break;
       case "edit":
       case "redact":
+        if (event.event === "redact" && event.data.sender !== undefined) {
+          this.#senderErased(event.data.seq);
+        }
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
@@ -374,6 +414,15 @@ export class Room extends Store {
     }
     for (const thread of this.#threads.values()) {
       thread.apply(event);
+    }
+  }
+
+  /** Reports the sender of a message in memory as erased, because the event does not carry their id. */
+  #senderErased(seq: number): void {
+    const views = [this.#timeline, ...this.#threads.values()];
+    const known = [this.#summary.last_message, ...views.map((view) => view.find(seq))].find((one) => one?.seq === seq);
+    if (known?.sender_id !== undefined) {
+      this.#context.senderErased(known.sender_id);
     }
   }
 

@@ -48,8 +48,8 @@ export function withRoom(summary: Summary, event: EventOf<"room">["data"]): Summ
   if ("deleted" in event) {
     return summary;
   }
-  const { title, attributes, join, retention, ...present } = event;
-  return { ...summary, ...present, title, attributes, join, retention, last_seq: summary.last_seq };
+  const { title, attributes, join, retention, send, slow_ms, ...present } = event;
+  return { ...summary, ...present, title, attributes, join, retention, send, slow_ms, last_seq: summary.last_seq };
 }
 
 export function withEdit(summary: Summary, event: EventOf<"edit"> | EventOf<"redact">): Summary {

@@ -105,6 +105,11 @@ export class Thread extends Store {
   }
 
   /** @internal */
+  find(seq: number): Message | undefined {
+    return seq === this.seq ? this.#root : this.#timeline.find(seq);
+  }
+
+  /** @internal */
   apply(event: FeedEvent): void {
     if (event.event === "message") {
       const { seq, thread, sender_id } = event.data;

@@ -56,6 +56,10 @@ export class Timeline {
     return this.#loading !== undefined;
   }
 
+  find(seq: number): StoredMessage | undefined {
+    return this.#messages.find((message) => message.seq === seq);
+  }
+
   unload(): void {
     this.#messages = [];
     this.isLoaded = this.hasOlder = this.hasNewer = false;

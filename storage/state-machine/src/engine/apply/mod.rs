@@ -12,7 +12,8 @@
 //!   no revision and writes nothing. Its result is still recorded if it has an idempotency key. A heartbeat takes no
 //!   revision either, but writes its expiry time and the clock.
 //! - A refusal reports the first failed check, in the contract's order: 400, 401, replay, 404, 403, 412, 409, 422.
-//!   The policy's 403 for a whole kind of command comes before 404, and its quotas are checked last.
+//!   The policy's 403 for a whole kind of command comes before 404. Quotas and slow mode are checked last, except
+//!   the quota of new rooms.
 
 mod access;
 mod check;
@@ -32,7 +33,7 @@ pub use outcome::{
 pub use rules::{CommandProperties, TypedCommand};
 pub(crate) use rules::{Idempotent, ReplayContext, Rules};
 
-use crate::engine::command::{Command, EntryMeta, Envelope};
+use crate::engine::command::{Caller, Command, EntryMeta, Envelope};
 use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
@@ -73,7 +74,12 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
     if let Err(rejection) = check::envelope(&mut envelope, version) {
         return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
     }
-    let who = match split_fatal(Reader { view: &*state, space }.authenticate(&envelope.caller, system.elapsed_ms))? {
+    let read = Reader { view: &*state, space };
+    let who = match (&envelope.caller, &envelope.command) {
+        (Caller::Session(token), Command::EndSession(_)) => read.authenticate_session(*token, system.elapsed_ms, true),
+        (caller, _) => read.authenticate(caller, system.elapsed_ms),
+    };
+    let who = match split_fatal(who)? {
         Ok(who) => who,
         Err(refusal) => return Ok(outcome(Err(refusal.into()), false, &system, EventBatch::default())),
     };
@@ -147,7 +153,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
     }
 
-    let ticket = ticket.filter(|_| !matches!(result, Err(Refusal::QuotaUsed { .. })));
+    let ticket = ticket.filter(|_| result.as_ref().err().and_then(Refusal::wait_s).is_none());
     let keyed = ticket.is_some();
     if changed || keyed {
         dedup::sweep(state, space, &mut system)?;
