@@ -111,6 +111,17 @@ impl Node {
     }
 }
 
+/// Sends a request as this user, or as root if `who` is `root`. A null `body` means no body.
+pub(crate) async fn ask(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Reply {
+    let headers = Vec::from_iter((who != "root").then_some(("x-quorate-user", who)));
+    let body = if body.is_null() {
+        String::new()
+    } else {
+        body.to_string()
+    };
+    node.send(method, path, &headers, body).await
+}
+
 /// Awaits the future with a time-out, so that a test fails instead of hanging.
 pub(crate) async fn with_timeout<T>(what: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(20), what)

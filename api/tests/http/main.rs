@@ -13,6 +13,7 @@ mod conventions;
 mod files;
 mod harness;
 mod memory;
+mod moderation;
 #[cfg(target_os = "linux")]
 mod peak_memory;
 mod server;

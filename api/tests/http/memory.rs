@@ -18,6 +18,7 @@ use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::push;
 use quorate_state_machine::engine::query::progress;
 use quorate_state_machine::feeds::{audit, journal};
+use quorate_state_machine::moderation::checks;
 use quorate_state_machine::{
     AnyQuery, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Lock, Memory, MemoryView,
     NewEpoch, Outcome, Overlay, Position, Query, QueryResult, RaiseVersion, Revision, RunId, SpaceId, Tick, Topic,
@@ -53,6 +54,8 @@ pub(crate) struct MemoryReplica {
     /// Whether notifications and hooks are sent. Off by default, because the tasks that send them would consume the
     /// injected errors that are meant for requests.
     pub(crate) notifies: AtomicBool,
+    /// Whether checks are asked. Off by default, so that a check in a fixture causes no request and no further read.
+    pub(crate) asks_checks: AtomicBool,
     /// Every write with its options, as the replica received it. `reads` has the options of every read.
     pub(crate) writes: Mutex<Vec<(Envelope, WriteOptions)>>,
     pub(crate) reads: Mutex<Vec<ReadOptions>>,
@@ -125,6 +128,7 @@ impl MemoryReplica {
             reads_waiting: AtomicUsize::new(0),
             gossip: broadcast::channel(1).0,
             notifies: AtomicBool::new(false),
+            asks_checks: AtomicBool::new(false),
             writes: Mutex::default(),
             reads: Mutex::default(),
             admin: Mutex::default(),
@@ -344,6 +348,10 @@ impl Replica for MemoryReplica {
 
     fn has_hooks(&self) -> bool {
         self.notifies.load(Ordering::Relaxed) && hooks::has_hooks(&self.state(), SpaceId::MAIN).unwrap()
+    }
+
+    fn has_checks(&self) -> bool {
+        self.asks_checks.load(Ordering::Relaxed) && checks::has_checks(&self.state(), SpaceId::MAIN).unwrap()
     }
 
     fn watch(&self, topic: Topic) -> watch::Receiver<u64> {

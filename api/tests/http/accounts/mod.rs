@@ -1,5 +1,7 @@
-//! Tests signing in and sessions.
+//! Tests signing in, sessions, the policy, and the export and erasure of users.
 
+mod erasure;
+mod export;
 pub(crate) mod identities;
 mod policy;
 mod sessions;

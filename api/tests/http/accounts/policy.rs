@@ -1,21 +1,11 @@
 //! Tests what the HTTP layer adds to the policy: its JSON, the length of passwords, and the responses for a used quota
 //! and for an invitation in place of a membership. `table::rights` tests who may use which route.
 
+use quorate_api::ApiConfig;
 use serde_json::{Value, json};
 
-use crate::harness::{Node, Reply};
+use crate::harness::{Node, ask};
 use crate::streams::room_stream::Stream;
-
-async fn ask(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Reply {
-    let headers = [("x-quorate-user", who)];
-    let headers = if who == "root" { &[][..] } else { &headers };
-    let body = if body.is_null() {
-        String::new()
-    } else {
-        body.to_string()
-    };
-    node.send(method, path, headers, body).await
-}
 
 /// Returns a node with this policy, and with the users ann and bob.
 async fn node_with(policy: Value) -> Node {
@@ -143,4 +133,27 @@ async fn a_photo_loses_its_location_under_community() {
         let path = format!("/v1/files/{}", uploaded.expect(201).json()["id"].as_str().unwrap());
         assert_eq!(node.get(&path).await.body, photo(stored));
     }
+}
+
+#[tokio::test]
+async fn a_sign_up_under_community_cannot_pass_for_another_user_or_the_staff() {
+    let open = node_with(json!({"preset": "community"})).await;
+    let mut config = ApiConfig::default();
+    (config.accounts.enforced, config.accounts.sign_up_open) = (true, true);
+    let node = Node::with_replica(open.replica.clone(), config);
+    let sign_up = async |user: &str, shown: &str| {
+        let body = json!({"user": user, "display_name": shown, "password": "correct horse"});
+        node.post("/v1/users", body).await
+    };
+    for (user, shown) in [("b0b", "Bo"), ("\u{430}nn", "An"), ("Admin", "Ad"), ("cy", "[Support]")] {
+        sign_up(user, shown).await.problem(422, "invalid");
+    }
+    sign_up("bob", "Bob").await.problem(409, "already_exists");
+    // Display names need not be unique.
+    sign_up("cy", "ann").await.expect(201);
+    // Admins are free of the policy.
+    open.post("/v1/users", json!({"user": "support"})).await.expect(201);
+    let team = json!({"preset": "team"});
+    ask(&open, "root", "PATCH", "/v1/policy", team).await.expect(200);
+    sign_up("b0b", "Admin").await.expect(201);
 }

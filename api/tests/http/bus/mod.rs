@@ -1,6 +1,6 @@
 //! Tests the change feed, consumer groups, hooks, locks, elections, services, records and transactions.
 
-mod changes;
+pub(crate) mod changes;
 mod consumers;
 mod elections;
 mod hooks;

@@ -236,7 +236,18 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
             Some(json!({"display_name": "Eve", "email": null})),
             200,
         ),
+        (
+            "PUT",
+            "/v1/users/eve/suspension",
+            Some(json!({"reason": "spam", "until": "2999-01-31T12:00:00Z"})),
+            204,
+        ),
+        ("GET", "/v1/suspensions", None, 200),
+        ("GET", "/v1/users/eve/export", None, 200),
+        ("DELETE", "/v1/users/eve/suspension", None, 204),
         ("DELETE", "/v1/users/eve", None, 204),
+        ("DELETE", "/v1/users/eve?erase=true&id=3", None, 202),
+        ("GET", "/v1/erasures", None, 200),
         ("GET", "/v1/me", None, 200),
         ("GET", "/v1/push/key", None, 200),
         ("GET", "/v1/me/devices", None, 200),
@@ -320,6 +331,21 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
             202,
         ),
         ("GET", "/v1/reports", None, 200),
+        ("GET", "/v1/rooms/hall/reports", None, 200),
+        (
+            "PATCH",
+            "/v1/rooms/hall",
+            Some(json!({"send": "members", "slow_ms": 1000})),
+            200,
+        ),
+        (
+            "PUT",
+            "/v1/checks/c",
+            Some(json!({"url": "https://hook.invalid/a", "room": "den", "on_failure": "allow"})),
+            200,
+        ),
+        ("GET", "/v1/checks", None, 200),
+        ("DELETE", "/v1/checks/c", None, 204),
         ("GET", "/v1/me/blocked", None, 200),
         ("GET", "/v1/policy", None, 200),
         ("PATCH", "/v1/policy", Some(json!({"guests": {"locks": true}})), 200),
@@ -437,6 +463,12 @@ async fn every_route_responds_as_documented() {
             };
             node.replica.admin.lock().unwrap().verification = Some(verification);
             let granted = token.to_string();
+            // The routes below a user have no alias under `/api`.
+            let users = if path.matches('/').count() > 3 {
+                "/v1/users"
+            } else {
+                users
+            };
             let path = path.replace("/v1/users", users).replace(TOKEN, &granted);
             let reply = match body {
                 Some(body) => {
@@ -465,6 +497,7 @@ async fn every_route_responds_as_documented() {
             "/v1/direct/{user}",
             "/v1/elections/{election}/stream",
             "/v1/files/{file}",
+            "/v1/files/{file}",
             "/v1/files/{file}/link",
             "/v1/hooks/{hook}/deliveries/{id}/retry",
             "/v1/locks/{lock}/stream",
@@ -478,6 +511,7 @@ async fn every_route_responds_as_documented() {
             "/v1/receipts",
             "/v1/reports/{report}",
             "/v1/rooms/{room}/receipts",
+            "/v1/rooms/{room}/reports/{report}",
             "/v1/rooms/{room}/settings",
             "/v1/rooms/{room}/stream",
             "/v1/rooms/{room}/threads/{seq}/read",

@@ -1,6 +1,7 @@
-//! Tests the file routes. Read permissions and deletion of files are tested in the state machine.
+//! Tests the file routes. Read permissions and the sweep of unused files are tested in the state machine.
 
 mod client;
+mod deletion;
 mod pictures;
 mod serving;
 pub(crate) mod store;

@@ -5,4 +5,4 @@ mod many_readers;
 mod presence;
 pub(crate) mod room_stream;
 mod user_feed;
-mod websocket;
+pub(crate) mod websocket;

@@ -21,7 +21,7 @@ use crate::harness::with_timeout;
 use crate::server::sockets::TestServer;
 
 /// The client's end of a WebSocket.
-struct Socket {
+pub(crate) struct Socket {
     stream: WebSocketStream<TcpStream>,
     hello: Value,
 }
@@ -30,7 +30,7 @@ struct Socket {
 const SMALL_BUFFER: u32 = 4 << 10;
 
 impl Socket {
-    async fn open(node: &TestServer, headers: &[(&str, &str)]) -> Self {
+    pub(crate) async fn open(node: &TestServer, headers: &[(&str, &str)]) -> Self {
         Self::try_open(node.addr, headers).await.unwrap()
     }
 
@@ -88,7 +88,7 @@ impl Socket {
         }
     }
 
-    async fn request(&mut self, frame: Value) -> Value {
+    pub(crate) async fn request(&mut self, frame: Value) -> Value {
         self.send_frame(frame).await;
         self.recv().await
     }
@@ -101,7 +101,7 @@ impl Socket {
 
     /// Skips frames until the node closes the socket, and returns the close code and reason. Returns `None` if the
     /// connection ends without them.
-    async fn closed(&mut self) -> Option<(u16, String)> {
+    pub(crate) async fn closed(&mut self) -> Option<(u16, String)> {
         loop {
             match with_timeout(self.stream.next()).await {
                 Some(Ok(Message::Close(Some(frame)))) => return Some((frame.code.into(), frame.reason.to_string())),

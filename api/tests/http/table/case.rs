@@ -116,6 +116,15 @@ impl RequestSpec {
         Self { target, ..self }
     }
 
+    /// Replaces a text in the target and in the body.
+    pub(super) fn replace(self, old: &str, new: &str) -> Self {
+        let target = self.target.replace(old, new);
+        let body = self
+            .body
+            .map(|body| String::from_utf8(body).unwrap().replace(old, new).into());
+        Self { target, body, ..self }
+    }
+
     /// Appends a `name=value` pair to the query.
     pub(super) fn query(self, pair: &str) -> Self {
         let sign = if self.target.contains('?') { '&' } else { '?' };

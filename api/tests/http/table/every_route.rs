@@ -66,7 +66,7 @@ fn query(route: &Route) -> Vec<Case> {
     for (_, name) in route.parameters.iter().filter(|(location, _)| *location == "query") {
         let values: &[&str] = match *name {
             "level" => &["strong", "", "Local"],
-            "redirect" | "verbose" | "all" | "public" | "healthy" | "force" => &["yes", "1"],
+            "redirect" | "verbose" | "all" | "public" | "healthy" | "force" | "erase" => &["yes", "1"],
             "limit" if route.pattern == "/v1/changes" => &["0", "1001", "-1", "ten", "1.0", ""],
             "events" => &["tea", "message,", ""],
             "state" => &["dead", ""],
@@ -126,7 +126,7 @@ fn path(route: &Route) -> Vec<Case> {
             "{key}" if route.pattern.starts_with("/v1/records/") => &["%zz", "%ff", &longer],
             "{id}" if route.pattern.starts_with("/v1/elections/") => &names,
             "{id}" if route.pattern.starts_with("/v1/hooks/") => &["1", "1.1", "one", "%zz"],
-            "{election}" | "{service}" | "{instance}" | "{collection}" | "{group}" | "{hook}" => &names,
+            "{election}" | "{service}" | "{instance}" | "{collection}" | "{group}" | "{hook}" | "{check}" => &names,
             "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{device}" | "{backup}" => &names,
             "{seq}" | "{id}" | "{session}" | "{report}" | "{piece}" => &["one", "-1", "1.5", "%31"],
             "{file}" => &["abc", "%zz", "0123456789ABCDEF0123456789ABCDEF"],
@@ -291,6 +291,7 @@ fn caller(route: &Route, world: &Fixture) -> Vec<Case> {
         let bare = route.valid.clone().without("authorization");
         cases.push(nobody(bare.clone()).with(Fault::Enforced));
         cases.push(nobody(bare.by_user("ann")).with(Fault::Enforced));
+        cases.push(Case::new(403, "forbidden", route.valid.clone().by_user("sam")).with_detail("suspended"));
     }
     cases
 }
@@ -310,7 +311,7 @@ fn node(route: &Route) -> Vec<Case> {
         (limits.reads_max, limits.writes_max, limits.admin_max) = (0, 0, 0);
         limits.uploads_max = 0;
     });
-    if route.pattern == "/v1/files/{file}" {
+    if route.pattern == "/v1/files/{file}" && route.is_read() {
         full("downloads", |limits| limits.downloads_max = 0);
     }
     if route.valid.body.is_some() && route.pattern != "/v1/files" {
@@ -360,6 +361,7 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/rooms",
         // These routes address no entity with a revision that a condition could check.
         "/v1/txn",
+        "/v1/files/{file}",
         "/v1/rooms/{room}/incoming",
         "/v1/rooms/{room}/incoming/{name}",
     ]

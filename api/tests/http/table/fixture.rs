@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
 use crate::accounts::identities;
-use crate::harness::Node;
+use crate::harness::{Node, ask};
 use crate::memory::MemoryReplica;
 
 /// An idempotency key that every caller has already used for a different request.
@@ -70,6 +70,7 @@ impl Fixture {
             json!({"user": "mallory"}),
             json!({"user": "bot"}),
             json!({"user": "full", "attributes": long}),
+            json!({"user": "sam"}),
         ] {
             node.post("/v1/users", body).await.expect(201);
         }
@@ -108,8 +109,12 @@ impl Fixture {
         send_ok(&node, "bob", "PUT", "/v1/me/blocked/eve", Value::Null).await;
         let reason = json!({"reason": "rude"});
         send_ok(&node, "ann", "POST", "/v1/rooms/hall/messages/3/reports", reason).await;
-        let reports = send_ok(&node, "", "GET", "/v1/reports", Value::Null).await;
-        let report = reports["reports"][0]["report"].as_u64().unwrap();
+        let report = first_report(&node, "hall").await;
+
+        // Sam is suspended. These nodes ask no checks.
+        send_ok(&node, "", "PUT", "/v1/users/sam/suspension", json!({"reason": "spam"})).await;
+        let check = json!({"url": "https://hook.invalid/a", "room": "full", "on_failure": "refuse"});
+        send_ok(&node, "", "PUT", "/v1/checks/filter", check).await;
 
         let file = send_ok(&node, "ann", "POST", "/v1/files", json!("tea")).await;
         let held = acquire(&node, "held", 3_600_000).await;
@@ -213,22 +218,33 @@ async fn set_up_bus(node: &Node) -> String {
 }
 
 pub(super) async fn send_ok(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {
-    let who: Vec<_> = (!who.is_empty())
-        .then_some(("x-quorate-user", who))
-        .into_iter()
-        .collect();
-    let body = if body.is_null() {
-        String::new()
-    } else {
-        body.to_string()
-    };
-    let reply = node.send(method, path, &who, body).await;
+    let reply = ask(node, if who.is_empty() { "root" } else { who }, method, path, body).await;
     assert!(reply.status.is_success(), "{method} {path}: {reply:?}");
     if reply.body.is_empty() {
         Value::Null
     } else {
         reply.json()
     }
+}
+
+/// Sends the requests, one on each line: `CALLER METHOD TARGET [BODY]`. All of them must succeed.
+pub(super) async fn set_up(node: &Node, requests: &str) {
+    for line in requests.lines().map(str::trim).filter(|line| !line.is_empty()) {
+        let (head, body) = line.split_at(line.find('{').unwrap_or(line.len()));
+        let words: Vec<&str> = head.split_whitespace().collect();
+        let body = if body.is_empty() { "null" } else { body };
+        let reply = ask(node, words[0], words[1], words[2], body.parse().unwrap()).await;
+        assert!(reply.status.is_success(), "{line}: {}", reply.json());
+    }
+}
+
+/// Returns the number of the room's first report.
+pub(super) async fn first_report(node: &Node, room: &str) -> u64 {
+    let reports = node.get("/v1/reports").await.json();
+    let mut reports = reports["reports"].as_array().unwrap().iter();
+    reports.find(|report| report["room"] == room).unwrap()["report"]
+        .as_u64()
+        .unwrap()
 }
 
 async fn acquire(node: &Node, lock: &str, ttl_ms: u64) -> u64 {

@@ -7,12 +7,14 @@
 //! - `rows.txt` has the refusals that are specific to a route.
 //! - `order` tests requests with two errors.
 //! - `rights.txt` has the status of each valid request for each kind of caller and each preset of the policy.
+//! - `outsiders` and `guests` test that responses do not reveal what the caller may not know.
 
 mod case;
 #[cfg(target_os = "linux")]
 mod costs;
 mod every_route;
 mod fixture;
+mod guests;
 mod idempotency;
 mod order;
 mod outsiders;
@@ -96,23 +98,6 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         return Some(why);
     }
     match (route.method.as_str(), route.pattern, code) {
-        ("GET", pattern, "forbidden")
-            if pattern.contains("{room}")
-                && !["/bans", "/invitations", "/incoming"]
-                    .iter()
-                    .any(|end| pattern.ends_with(end)) =>
-        {
-            Some("a caller who may not read gets not_a_member")
-        }
-        (
-            "PUT",
-            "/v1/rooms/{room}/receipts"
-            | "/v1/rooms/{room}/threads/{seq}/read"
-            | "/v1/rooms/{room}/settings"
-            | "/v1/rooms/{room}/typing",
-            "forbidden",
-        ) => Some("a non-member gets not_a_member"),
-        ("POST", "/v1/rooms/{room}/messages/{seq}/reports", "forbidden") => Some("every reader may report"),
         ("POST", "/v1/rooms/{room}/redactions", "conflict") => Some("only while 20 purges are running"),
         (
             "DELETE",
@@ -124,7 +109,6 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             "/v1/direct/{user}" | "/v1/rooms/{room}/messages/{seq}/reports" | "/v1/rooms/{room}/settings",
             "conflict",
         ) => Some("only below cluster version 4"),
-        ("PUT", pattern, "forbidden") if pattern.ends_with("/reactions/{key}") => Some("non-members get not_a_member"),
         ("PUT", "/v1/rooms/{room}/members/{user}", "invalid") => Some("an unknown user in the path is a 404"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),
@@ -154,7 +138,14 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("GET" | "PUT", pattern, "not_found") if needs_no_creation(pattern) => {
             Some("a missing entity is shown as empty, or created")
         }
-        ("PATCH", "/v1/policy", "conflict") => Some("only below cluster version 5"),
+        ("PATCH", "/v1/policy", "conflict")
+        | (
+            "DELETE",
+            "/v1/files/{file}" | "/v1/users/{user}/suspension" | "/v1/rooms/{room}/reports/{report}",
+            "conflict",
+        ) => Some("only below cluster version 5"),
+        (_, "/v1/checks/{check}", "conflict") => Some("only below cluster version 5, or at a limit"),
+        (_, _, "forbidden") if route.is_sign_in() => Some("only under a policy, or see `moderation::suspensions`"),
         ("POST", "/v1/users" | "/api/users", "invalid") | ("PUT", "/v1/users/{user}/password", "invalid") => {
             Some("only under a policy; see `accounts::policy`")
         }
@@ -294,8 +285,8 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
     assert_eq!(allow, status == 405, "{case}: Allow");
 }
 
-fn node_for_valid_requests(world: &Fixture) -> Node {
-    let node = world.node(ApiConfig::default());
+fn node_for_valid_requests(world: &Fixture, config: ApiConfig) -> Node {
+    let node = world.node(config);
     node.replica.admin.lock().unwrap().verification = Some(quorate_service::replica::Verification {
         index: 7,
         revision: 3,
@@ -309,7 +300,7 @@ fn node_for_valid_requests(world: &Fixture) -> Node {
 async fn a_valid_request_is_not_refused() {
     let world = fixture().await;
     for route in routes(world).await {
-        let node = node_for_valid_requests(world);
+        let node = node_for_valid_requests(world, ApiConfig::default());
         // Do not read the body, because a stream never ends.
         let request = route.valid.to_request(false);
         let response: http::Response<Body> = node.router.clone().oneshot(request).await.unwrap();

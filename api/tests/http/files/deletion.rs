@@ -1,0 +1,34 @@
+//! Tests what the deletion of a file does to downloads, links and messages.
+
+use serde_json::{Value, json};
+
+use super::{ANN, BOB};
+use crate::harness::{Node, ask};
+
+#[tokio::test]
+async fn a_deleted_file_is_gone_and_its_message_shows_it_as_removed() {
+    let node = Node::with_fixtures().await;
+    let uploaded = node.send("POST", "/v1/files?name=diary.txt", &[ANN], "tea").await;
+    let (path, file) = (uploaded.header("location"), uploaded.json());
+    let message = json!({"text": "look", "files": [file["id"]]});
+    ask(&node, "ann", "POST", "/v1/rooms/hall/messages", message)
+        .await
+        .expect(201);
+    let link = ask(&node, "bob", "POST", &format!("{path}/link"), Value::Null)
+        .await
+        .json();
+    // Reading a page puts the message into the node's cache.
+    let files = async || node.get("/v1/rooms/hall/messages").await.json()["messages"][0]["files"].take();
+    assert_eq!(files().await, json!([file]));
+
+    node.send_empty("DELETE", path, &[BOB]).await.problem(403, "forbidden");
+    node.send_empty("DELETE", path, &[ANN]).await.expect(204);
+    node.get(path).await.problem(404, "not_found");
+    node.get(link["url"].as_str().unwrap()).await.problem(403, "forbidden");
+    let shown = &files().await[0];
+    assert_eq!(
+        (&shown["id"], &shown["removed"], shown.get("name")),
+        (&file["id"], &json!(true), None)
+    );
+    assert_ne!(shown["digest"], file["digest"]);
+}
