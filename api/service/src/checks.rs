@@ -132,7 +132,10 @@ async fn plan(
             send.room.clone(),
             send.messages.iter().map(|it| it.client_id.clone()).collect(),
         ),
-        Command::EditMessage(edit) => (edit.room.clone(), Vec::new()),
+        Command::EditMessage(edit) => {
+            question.edited = Some(edit.seq);
+            (edit.room.clone(), Vec::new())
+        }
         _ => return Ok(None),
     };
     question.idempotency_key = envelope.idempotency.as_ref().map(|idempotency| idempotency.key.clone());

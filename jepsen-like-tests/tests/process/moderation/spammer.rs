@@ -344,11 +344,7 @@ async fn assert_nothing_is_left(cluster: &Cluster, node: u64) {
         let events = Call::get(format!("/v1/rooms/{room}/stream?after=0"));
         let mut events = cluster.stream(node, events).await.unwrap().unwrap();
         loop {
-            let mut event = events.next(WAIT_LIMIT).await.unwrap().unwrap();
-            // An erasure leaves the key of a reaction in past events.
-            if event.name == "reaction" {
-                event.data["key"].take();
-            }
+            let event = events.next(WAIT_LIMIT).await.unwrap().unwrap();
             assert_clean(&event.name, &event.data.to_string());
             if event.name == "bookmark" {
                 break;

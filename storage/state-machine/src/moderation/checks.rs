@@ -8,7 +8,9 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::bus::hooks::Endpoint;
 use crate::chat::{messages, posting};
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{
+    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
+};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -19,7 +21,7 @@ use crate::engine::version::MODERATION_TOOLS;
 use crate::engine::view::View;
 use crate::event::Topic;
 use crate::feeds::journal::Touched;
-use crate::ids::{Revision, RoomId, SpaceId, UserId};
+use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
 use crate::moderation::refusal::ModerationRefusal;
 use crate::names;
 use crate::policy::quota::{self, Quota};
@@ -224,6 +226,8 @@ pub struct PlanChecks {
     pub idempotency_key: Option<String>,
     /// The client id of each message. The list is empty for an edit.
     pub client_ids: Vec<Option<String>>,
+    /// The message that an edit changes.
+    pub edited: Option<Seq>,
     /// The node's estimate of the replicated clock. The stored clock does not advance while nothing is written.
     pub now_ms: u64,
 }
@@ -272,6 +276,10 @@ impl TypedQuery for PlanChecks {
         let who = &AuthenticatedCaller { now_ms, ..who.clone() };
         read.check_room_access(who, &self.room, &found)?;
         blocks::check_direct(read, who, &found)?;
+        if let Some(seq) = self.edited {
+            let own = read.require_message(who, &found, &self.room, seq)?.sender == sender;
+            RoomAccess::of(read, who, &self.room, &found)?.check_edit(own)?;
+        }
         let mut repeated = Vec::new();
         for (index, client_id) in self.client_ids.iter().enumerate() {
             if let Some(client_id) = client_id
@@ -289,7 +297,7 @@ impl TypedQuery for PlanChecks {
         if new > 0 {
             posting::check_slow_mode(read, who, &found, new, now_ms)?;
         }
-        if new > 0 || self.client_ids.is_empty() {
+        if new > 0 || self.edited.is_some() {
             posting::check_sender(read, who, &found)?;
             quota::after(read, who, now_ms, Quota::Messages, new.max(1))?;
         }

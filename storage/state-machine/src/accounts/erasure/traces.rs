@@ -138,7 +138,7 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
         Key::Feed(_) => match &mut FeedRow::from_bytes(value)?.body {
             // The scan itself has removed this reaction, and its key may be the user's own text.
-            EventBody::Reaction { user, key, .. } if user == ERASED_NAME => key != ERASED_NAME,
+            EventBody::Reaction { user, key, .. } if user == ERASED_NAME => may_be_personal(key),
             body => names_in(body).any(|name| targets.has_name(name)),
         },
         Key::Report(_) => {
@@ -305,12 +305,19 @@ fn erase_in_event<V: View>(
         ERASED_NAME.clone_into(name);
     }
     if let EventBody::Reaction { seq, key, .. } = &mut row.body
+        && may_be_personal(key)
         && !reactions::is_in_use(&context.read(), at.room, *seq, key)?
     {
         ERASED_NAME.clone_into(key);
     }
     context.put_invisible(at, &row);
     Ok(())
+}
+
+/// Returns whether the key of a reaction can say something about a person. A single emoji cannot, and clients that were
+/// away need it to remove the reaction.
+fn may_be_personal(key: &str) -> bool {
+    key != ERASED_NAME && key.chars().count() > 1
 }
 
 /// Returns the names of users in an event.

@@ -124,6 +124,7 @@ fn plan_checks(world: &World, caller: Caller, part: &mut Part) -> Vec<String> {
     asked.room = word(part);
     asked.idempotency_key = part.take("key");
     asked.client_ids = client_ids.map(|id| (id != "-").then_some(id)).collect();
+    asked.edited = part.number("edit").map(Seq);
     asked.now_ms = part.number("now").unwrap_or_default();
     show::answer(&world.query(caller, asked), |plan| {
         let Some(plan) = plan else {
