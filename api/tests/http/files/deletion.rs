@@ -32,3 +32,21 @@ async fn a_deleted_file_is_gone_and_its_message_shows_it_as_removed() {
     );
     assert_ne!(shown["digest"], file["digest"]);
 }
+
+#[tokio::test]
+async fn the_link_of_the_sender_ends_with_the_last_message_that_named_the_file() {
+    let node = Node::with_fixtures().await;
+    let uploaded = node.send("POST", "/v1/files", &[ANN], "tea").await;
+    let message = json!({"text": "look", "files": [uploaded.json()["id"]]});
+    ask(&node, "ann", "POST", "/v1/rooms/hall/messages", message)
+        .await
+        .expect(201);
+    let path = format!("{}/link", uploaded.header("location"));
+    let link = ask(&node, "ann", "POST", &path, Value::Null).await.json();
+    node.get(link["url"].as_str().unwrap()).await.expect(200);
+
+    node.send_empty("DELETE", "/v1/rooms/hall/messages/1", &[ANN])
+        .await
+        .expect(204);
+    node.get(link["url"].as_str().unwrap()).await.problem(403, "forbidden");
+}

@@ -140,3 +140,18 @@ async fn an_open_socket_is_closed_with_4403() {
         "sent"
     );
 }
+
+#[tokio::test]
+async fn a_suspended_user_can_sign_out() {
+    let node = Node::with_fixtures().await;
+    let bearer = bearer(&node).await;
+    let headers = [("authorization", bearer.as_str())];
+    suspend(&node).await;
+    node.send_empty("DELETE", "/v1/sessions/current", &headers)
+        .await
+        .expect(204);
+    lift(&node).await;
+    node.send_empty("GET", "/v1/me", &headers)
+        .await
+        .problem(401, "unauthenticated");
+}
