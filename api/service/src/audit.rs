@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
+use quorate_state_machine::engine::version::{AUDIT, GetVersion};
 use quorate_state_machine::feeds::audit::{
     Actor, AuditAction, AuditDetail, AuditResult, INTERNAL_REQUEST_ID, Note, NoteActor, Origin, of_command,
 };
@@ -226,7 +227,21 @@ async fn write_pending(audit: &Audit) -> Option<Duration> {
 
 /// Writes the audit records to the Raft log exactly once, retrying until that succeeds. New records queue up meanwhile,
 /// within their limits. Returns `false` if the node has shut down.
-async fn write(audit: &Audit, notes: Vec<Note>) -> bool {
+async fn write(audit: &Audit, mut notes: Vec<Note>) -> bool {
+    // Leave out refused requests for features that the cluster does not have yet. Older nodes could not decode them.
+    if notes.iter().any(|note| note.version() > AUDIT) {
+        let options = ReadOptions {
+            deadline: Instant::now() + WRITE_TIMEOUT,
+            level: Level::Present,
+            min_position: None,
+        };
+        let version = audit.replica.ask(Caller::Root, GetVersion::default(), options).await;
+        let version = version.ok().and_then(|read| read.answer.ok()).unwrap_or(AUDIT);
+        notes.retain(|note| note.version() <= version.max(AUDIT));
+    }
+    if notes.is_empty() {
+        return true;
+    }
     let envelope = envelope(notes);
     loop {
         let deadline = Instant::now() + WRITE_TIMEOUT;

@@ -10,7 +10,7 @@ use quorate_state_machine::{Caller, Command, Envelope, Topic, fields};
 use tokio::sync::watch;
 
 use crate::auth::token::hex_digest;
-use crate::error::{Cause, Error, Kind};
+use crate::error::{Cause, Error, Kind, truncate_detail};
 use crate::outgoing::signature::Signer;
 use crate::replica::{Level, SharedReplica};
 use crate::service::Service;
@@ -79,14 +79,12 @@ pub(crate) async fn run(
     if texts.is_empty() {
         return Ok(());
     }
-    // A repeated request has the same id, so that a check can recognize it.
     let key = envelope.idempotency.as_ref().map(|idempotency| &idempotency.key);
     let key = key.cloned().unwrap_or_else(|| rand::random::<u128>().to_string());
-    let id = hex_digest(&[&plan.sender_id.to_string(), &key]);
     for check in &plan.checks {
         let (settings, name) = (&check.settings, &check.settings.check);
         request.check.clone_from(name);
-        let answer = ask(service, settings, &id, &request).await;
+        let answer = ask(service, settings, &key, &request).await;
         let count = |result| service.checks.answers.with_label_values(&[result]).inc();
         let refused = |error| {
             Err(Error {
@@ -97,6 +95,7 @@ pub(crate) async fn run(
         match answer {
             Ok(CheckAnswer::Refuse { reason }) => {
                 count("refuse");
+                let reason = reason.unwrap_or_else(|| "no reason was given".to_owned());
                 return refused(Error::forbidden(format!("the message was refused: {reason}")));
             }
             Ok(CheckAnswer::Replace { texts }) => {
@@ -187,9 +186,11 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
 }
 
 /// Asks one check. The error says why it gave no valid answer.
-async fn ask(service: &Service, check: &PutCheck, id: &str, request: &CheckRequest) -> Result<CheckAnswer, String> {
-    let body = serde_json::to_vec(request).map_err(|error| error.to_string())?;
-    let headers = Signer::new(&check.endpoint.secret).headers(id, jiff::Timestamp::now().as_second(), &body);
+async fn ask(service: &Service, check: &PutCheck, key: &str, request: &CheckRequest) -> Result<CheckAnswer, String> {
+    let body = serde_json::to_string(request).map_err(|error| error.to_string())?;
+    // Only a repetition of the same request has the same id, so a check may remember its answer by the id.
+    let (id, body) = (hex_digest(&[key, &body]), body.into_bytes());
+    let headers = Signer::new(&check.endpoint.secret).headers(&id, jiff::Timestamp::now().as_second(), &body);
     let (bytes_max, timeout) = (body.len() + GROWTH_BYTES_MAX, Duration::from_millis(check.timeout_ms));
     // A client could avoid the check by choosing a short time-out for its request. So the check always gets its whole
     // time, and a write that has no time left fails.
@@ -204,13 +205,8 @@ async fn ask(service: &Service, check: &PutCheck, id: &str, request: &CheckReque
     if !head.status.is_success() {
         return Err(format!("it answered {}", head.status));
     }
-    let answer = serde_json::from_slice(&body).map_err(|error| {
-        format!(
-            "its answer is not valid at line {}, column {}",
-            error.line(),
-            error.column()
-        )
-    })?;
+    let answer = serde_json::from_slice(&body)
+        .map_err(|error| format!("its answer is not valid: {}", truncate_detail(error)))?;
     if let CheckAnswer::Replace { texts } = &answer
         && (texts.len() != request.messages.len() || texts.iter().any(|text| fields::text(text).is_err()))
     {

@@ -11,7 +11,8 @@ use quorate_service::auth::revocation::session_ended;
 use quorate_service::error::Error;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, WriteOptions, deadline_with_slack, position_of};
 use quorate_state_machine::{
-    AbandonLock, Caller, Conditions, Envelope, GetWait, LockId, LockWait, Position, Revision, SpaceId, Topic, WaiterId,
+    AbandonLock, Caller, Conditions, Envelope, GetPosition, GetWait, LockId, LockWait, Position, Revision, SpaceId,
+    Topic, WaiterId,
 };
 
 use crate::http::request::Call;
@@ -228,7 +229,15 @@ pub(crate) async fn wait_for_outcome(
                         token: token.0,
                         expires_ms,
                     }),
-                    Ok(LockWait::Over) => Some(WaitOutcome::NotGranted),
+                    Ok(LockWait::Over) => {
+                        // A suspension ends the wait in the same change, and is the better answer.
+                        let deadline = Instant::now() + service.limits.request_timeout;
+                        let caller = service.query("", caller, GetPosition, Level::Present, deadline).await;
+                        if let Ok(Err(rejection)) = caller {
+                            return WaitEnd::Revoked(Box::new(Error::refused(rejection)));
+                        }
+                        Some(WaitOutcome::NotGranted)
+                    }
                     // Not expected, because this query is never refused for root.
                     Err(_) => return WaitEnd::TimedOut,
                 };

@@ -21,9 +21,20 @@ pub(super) async fn erase(client: &Client, user: &str, id: Option<u64>, output: 
         None => find(client, user).await?,
     };
     client.erase_user(user, Some(id)).await?;
+    output.note(&format!("erasing {user}, whose id is {id}"));
     let mut reported = Instant::now();
     loop {
-        let erasure = client.erasure(id).await?.unwrap_or_default();
+        let hint = || "the erasure has begun and goes on: `quorate user erasures` shows it to an admin".to_owned();
+        let erasure = client
+            .erasure(id)
+            .await
+            .map_err(|error| Failure::from(error).with_hint(hint()))?;
+        let erasure = erasure.unwrap_or_default();
+        if erasure.unmatched {
+            return Err(Failure::not_found(format!(
+                "nothing was erased: no message has the sender {user} and the sender_id {id}"
+            )));
+        }
         if erasure.done_at.is_some() {
             let next = "`quorate erase` removes the old data from the disks";
             return output.value(&erasure, || {
@@ -60,7 +71,12 @@ pub(super) async fn list(client: &Client, output: &Output) -> Result<(), Failure
     let row = |one: &Erasure| {
         let done = one.done_at.as_deref().map_or_else(|| "running".to_owned(), time);
         let (user, by) = (one.user.clone().unwrap_or_default(), one.by.clone().unwrap_or_default());
-        vec![one.id.to_string(), user, by, time(&one.at), done, counts(one)]
+        let removed = if one.unmatched {
+            "nothing: the name did not fit the id".to_owned()
+        } else {
+            counts(one)
+        };
+        vec![one.id.to_string(), user, by, time(&one.at), done, removed]
     };
     let columns = ["id", "user", "by", "since", "done", "removed"];
     output.table(&json!({ "erasures": erasures }), &columns, || {

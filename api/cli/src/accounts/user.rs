@@ -127,10 +127,10 @@ pub enum User {
     Export {
         user: String,
         /// Directory to write to; created if it does not exist
-        #[arg(long, value_name = "FOLDER", required_unless_present = "zip")]
+        #[arg(long, value_name = "FOLDER")]
         dir: Option<PathBuf>,
-        /// Zip file to write
-        #[arg(long, value_name = "FILE", conflicts_with = "dir")]
+        /// Zip file to write; an existing file is replaced
+        #[arg(long, value_name = "FILE", conflicts_with = "dir", required_unless_present = "dir")]
         zip: Option<PathBuf>,
     },
     /// List, add or remove the external identities (JWT issuer and subject) with which a user can sign in

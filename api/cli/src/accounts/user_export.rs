@@ -60,6 +60,14 @@ pub(super) async fn write_zip(client: &Client, user: &str, path: &Path, output: 
 
 pub(crate) async fn run(client: Client, name: &str, dir: &Path, output: &Output) -> Result<(), Failure> {
     let (me, user) = (client.me().await?, client.user(name).await?);
+    let earlier = std::fs::read(dir.join("user.json")).ok();
+    let earlier = earlier.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
+    if earlier.is_some_and(|earlier| earlier["user"]["id"] != user.id) {
+        return Err(Failure::Usage(format!(
+            "{} has the export of another user: choose an empty folder",
+            dir.display()
+        )));
+    }
     let messages_dir = dir.join("messages");
     std::fs::create_dir_all(&messages_dir)
         .map_err(|error| Failure::Usage(format!("failed to create {}: {error}", messages_dir.display())))?;

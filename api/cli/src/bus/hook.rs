@@ -209,7 +209,7 @@ fn rows(hook: &wire::Hook) -> Vec<Vec<String>> {
     settings.extend(
         hook.paused
             .iter()
-            .map(|why| ("paused", format!("{why}; `hook put` resumes it"))),
+            .map(|why| ("paused", format!("{why}; `hook put` resumes it at once"))),
     );
     with_progress(
         settings,

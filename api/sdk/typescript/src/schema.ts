@@ -119,6 +119,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/cluster/erase": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show how far each node has erased its disk
+         * @description For admins and root.
+         */
+        get: operations["getDiskErasure"];
+        put?: never;
+        /**
+         * Erase deleted data from the disks of all nodes
+         * @description For admins and root. Runs in the background. `getDiskErasure` shows the progress.
+         */
+        post: operations["eraseDisks"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster/nodes": {
         parameters: {
             query?: never;
@@ -2357,6 +2381,12 @@ export interface components {
         DeviceList: {
             devices: components["schemas"]["PushDevice"][];
         };
+        /** @description How far the nodes have erased deleted data from their disks. */
+        DiskErasure: {
+            nodes: components["schemas"]["NodeErasure"][];
+            /** @description The revision of the latest request, or 0 if there was none. */
+            requested: number;
+        };
         /**
          * Format: quorate-display-name
          * @description Text for display: up to 256 bytes without control characters.
@@ -2415,6 +2445,8 @@ export interface components {
             messages: number;
             reactions: number;
             rooms: number;
+            /** @description True if nothing was erased, because the account was already deleted and no message has both its id and the name. */
+            unmatched?: boolean;
             /** @description The user's name. Absent once the erasure is done. */
             user?: components["schemas"]["Name"];
         };
@@ -3099,6 +3131,15 @@ export interface components {
             max?: components["schemas"]["DeliveriesMax"];
             wait_ms?: components["schemas"]["PollWait"];
         };
+        NodeErasure: {
+            /** @description What the node is doing, or what is wrong. Absent if it is done. */
+            detail?: string;
+            /** @description The latest request that the node has carried out. Absent if the node is unreachable. */
+            finished?: number;
+            id: number;
+            /** @description `done`, `working`, `blocked` or `unreachable`. */
+            state: string;
+        };
         NodeHash: {
             /** @description Whether this node's hash differs from the one that most nodes have. */
             differs: boolean;
@@ -3434,7 +3475,7 @@ export interface components {
             done: boolean;
             /** @description The number of messages redacted so far. */
             redacted: number;
-            /** @description The sender's name. Absent if the user was deleted. */
+            /** @description The sender's name. Absent if the user was deleted, or the policy hides the user from the caller. */
             sender?: components["schemas"]["Name"];
             sender_id: number;
         };
@@ -4485,6 +4526,54 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Cluster"];
                 };
+            };
+        };
+    };
+    getDiskErasure: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DiskErasure"];
+                };
+            };
+        };
+    };
+    eraseDisks: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Nothing"];
+            };
+        };
+        responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

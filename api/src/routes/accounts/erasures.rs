@@ -66,5 +66,6 @@ fn render(erasure: Erasure) -> wire::Erasure {
     (shown.at, shown.done_at) = (format_ms(erasure.at_ms), erasure.done_at_ms.map(format_ms));
     (shown.messages, shown.reactions) = (counts.messages, counts.reactions);
     (shown.files, shown.rooms) = (counts.files, counts.rooms);
+    shown.unmatched = erasure.is_unmatched;
     shown
 }

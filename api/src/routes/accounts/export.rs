@@ -54,7 +54,7 @@ pub(super) fn routes(table: Table) -> Table {
             "Download all that is stored about a user",
         )
         .description("For that user and for admins. If the export fails after it has begun, the connection is cut.")
-        .errors(&[Code::Forbidden])
+        .errors(&[Code::Forbidden, Code::Conflict])
         .zip(),
         export,
     )
@@ -126,7 +126,8 @@ struct Export {
 
 impl Export {
     fn run(self) {
-        let mut zip = ZipWriter::new_stream(BufWriter::with_capacity(PIECE_BYTES, self.pieces.clone()));
+        let mut zip =
+            ZipWriter::new_stream(BufWriter::with_capacity(PIECE_BYTES, self.pieces.clone())).set_auto_large_file();
         match self.write(&mut zip) {
             // Finishing fails only if the client has left.
             Ok(()) => drop(zip.finish().map(|mut out| out.flush())),
@@ -145,7 +146,7 @@ impl Export {
     }
 
     fn write(&self, zip: &mut Zip) -> Result<(), Failure> {
-        let options = SimpleFileOptions::default().compression_level(Some(1)).large_file(true);
+        let options = SimpleFileOptions::default().compression_level(Some(1));
         let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
         let [month, day, hour, minute] = [now.month(), now.day(), now.hour(), now.minute()].map(i8::unsigned_abs);
         let now = zip::DateTime::from_date_and_time(now.year().unsigned_abs(), month, day, hour, minute, 0);

@@ -319,3 +319,25 @@ async fn without_an_audit_nothing_is_noted() {
     });
     assert_eq!(notes.flatten().map(|note| note.times).sum::<u32>(), 1);
 }
+
+/// A node of the previous release stops if the log has a record that it cannot decode.
+#[tokio::test]
+async fn actions_of_a_later_cluster_version_are_not_recorded() {
+    let node = Node::new();
+    node.replica.set_state(&quorate_state_machine::Memory::new().snapshot());
+    node.replica
+        .apply_as_root([quorate_state_machine::RaiseVersion { to: 4 }.into()]);
+    enable_audit(&node);
+    for (method, path, body) in [
+        ("PUT", "/v1/users/bob/suspension", json!({"reason": "spam"})),
+        ("PATCH", "/v1/users/bob", json!({"guest": true})),
+        ("DELETE", "/v1/users/bob", Value::Null),
+    ] {
+        crate::harness::ask(&node, "nobody", method, path, body)
+            .await
+            .expect(401);
+    }
+    wait_for_records(&node, AuditAction::DeleteUser).await;
+    let actions: Vec<AuditAction> = records(&node).iter().map(|record| record.deed).collect();
+    assert_eq!(actions, [AuditAction::DeleteUser]);
+}

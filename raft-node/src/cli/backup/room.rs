@@ -67,6 +67,11 @@ pub(super) async fn restore(
         let (mut authors, mut attachments) = (Authors::default(), Attachments::default());
         write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         authors.look_up(client, &state, begun).await?;
+        if authors.has_erased() {
+            // List the files again, without those of erased users.
+            attachments = Attachments::default();
+            write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
+        }
         let lost = attachments.upload(client, folder, work.path()).await?;
         if authors.renamed().next().is_some() || !attachments.is_empty() {
             write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;

@@ -3,6 +3,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::chat::invitations;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -10,7 +11,7 @@ use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomNameRow, Row};
-use crate::engine::version::MODERATION;
+use crate::engine::version::{MODERATION, MODERATION_TOOLS};
 use crate::engine::view::View;
 use crate::entity::RoomKind;
 use crate::feeds::journal::Touched;
@@ -73,6 +74,9 @@ impl Rules for BlockUser {
             let (at_ms, rev) = (context.wall_ms, context.rev);
             context.put(at::Blocked { user, other }, &BlockedRow { at_ms, rev });
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
+            if context.version >= MODERATION_TOOLS {
+                invitations::delete_from(context, user, &name)?;
+            }
         }
         for (key, _) in now {
             context.delete(key);

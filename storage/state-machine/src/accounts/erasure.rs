@@ -19,6 +19,7 @@ use crate::chat::files;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::Reader;
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
@@ -42,6 +43,17 @@ pub struct ErasureRow {
     at_ms: u64,
     done_at_ms: Option<u64>,
     counts: ErasedCounts,
+    proof: Proof,
+}
+
+/// Whether the name is known to belong to the id. If the account is already deleted, only a message shows that, and a
+/// mistyped id must not erase somebody else.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+enum Proof {
+    Missing,
+    /// The running scan has found such a message. Another scan must follow for the rows before it.
+    JustFound,
+    Found,
 }
 
 /// What an erasure has removed so far.
@@ -120,7 +132,11 @@ impl Rules for EraseUser {
             by: context.caller.id,
             at_ms: context.wall_ms,
             done_at_ms: None,
-            counts: before.map(|row| row.counts).unwrap_or_default(),
+            counts: ErasedCounts::default(),
+            proof: match account.is_some() || before.is_some_and(|row| row.proof == Proof::Found) {
+                true => Proof::Found,
+                false => Proof::Missing,
+            },
         };
         context.put(at::Erasure { user }, &row);
         context.touch(Touched::User { user });
@@ -140,9 +156,16 @@ impl Rules for EraseUser {
     }
 }
 
+/// Returns whether the user is erased, or is being erased.
+pub(crate) fn is_erased<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    Ok(read
+        .row(at::Erasure { user })?
+        .is_some_and(|row| row.proof != Proof::Missing))
+}
+
 /// Queues a user who has left all rooms for the next scan, if the user is being erased. Returns whether that is so.
 pub(super) fn enqueue_if_requested<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<bool, Fatal> {
-    let is_requested = context.read().row(at::Erasure { user })?.is_some();
+    let is_requested = is_erased(&context.read(), user)?;
     if is_requested {
         context.put_invisible(at::PendingErasure { user }, &PendingErasureRow {});
     }
@@ -151,11 +174,17 @@ pub(super) fn enqueue_if_requested<V: View>(context: &mut Context<'_, V>, user: 
 
 /// Deletes the account of a user whose traces are gone, and marks the erasure as done.
 fn finish<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Stop> {
+    let mut row = context.read().require(at::Erasure { user })?;
+    if row.proof == Proof::JustFound {
+        row.proof = Proof::Found;
+        context.put_invisible(at::Erasure { user }, &row);
+        context.put_invisible(at::PendingErasure { user }, &PendingErasureRow {});
+        return Ok(());
+    }
     context.next_revision();
     if let Some(account) = context.read().row(at::User { user })? {
         deletion::remove_account(context, user, &account)?;
     }
-    let mut row = context.read().require(at::Erasure { user })?;
     (row.names, row.subjects, row.done_at_ms) = (Vec::new(), Vec::new(), Some(context.wall_ms));
     context.put(at::Erasure { user }, &row);
     context.touch(Touched::User { user });
@@ -187,6 +216,8 @@ pub struct Erasure {
     pub at_ms: u64,
     pub done_at_ms: Option<u64>,
     pub counts: ErasedCounts,
+    /// True if nothing was erased, because the account was already deleted and no message has both its id and the name.
+    pub is_unmatched: bool,
 }
 
 impl TypedQuery for ListErasures {
@@ -214,6 +245,7 @@ impl TypedQuery for ListErasures {
                 at_ms: row.at_ms,
                 done_at_ms: row.done_at_ms,
                 counts: row.counts,
+                is_unmatched: row.done_at_ms.is_some() && row.proof == Proof::Missing,
             }))
         };
         let group = KeyGroup::all::<at::Erasure>();

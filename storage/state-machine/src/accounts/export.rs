@@ -8,6 +8,7 @@ use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRevisionRow, MessageRow, MessageRowRef, Row};
+use crate::engine::version::ERASURE;
 use crate::engine::view::successor;
 use crate::entity::{Message, MessageRevision};
 use crate::ids::{Seq, UserId};
@@ -48,6 +49,11 @@ impl<Q: TypedQuery> TypedQuery for AsUser<Q> {
     }
 
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Q::Answer, Stop> {
+        // An older version could not record the export in the audit.
+        let (needed, version) = (ERASURE, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
         let user = read.require_user(who, &self.user)?;
         if self.id.is_some_and(|id| id != user.id) {
             return Err(Refusal::NoUser {

@@ -19,7 +19,7 @@ use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_l
 use crate::engine::refusal::{EntityKind, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRevisionRow, MessageRow, Row, StoredResult};
-use crate::engine::version::{LOCKS_SESSIONS_EDITS, RECEIPTS};
+use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS};
 use crate::engine::view::View;
 use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
@@ -204,6 +204,10 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
     // The first text is always stored under the revision of the send, even if the message was amended since.
     let rev = if number == 1 { row.head.created_rev } else { row.rev };
     context.put(at::MessageRevision { room, seq, rev }, &revision);
+    if context.version >= MODERATION_TOOLS {
+        // Those who have reported the earlier text can report the new one too.
+        context.delete_if_any(&KeyGroup::of::<at::Reported>((room, seq)))?;
+    }
     if let Some(called) = called {
         let thread = row.thread.0;
         let site = MessageLocation { room, thread, seq };

@@ -162,6 +162,22 @@ pub(crate) fn delete_for_room<V: View>(
     Ok(())
 }
 
+/// Deletes the invitations that `user` got from the user named `by`.
+pub(crate) fn delete_from<V: View>(context: &mut Context<'_, V>, user: UserId, by: &str) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);
+    for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
+        let room = at::UserInvitation::decode(&key)?.room;
+        let sender = context
+            .read()
+            .user_named(&context.read().require(at::Invitation { room, user })?.by)?;
+        if sender.is_some_and(|sender| sender.name == by) {
+            let name = context.read().room(room)?.name;
+            delete(context, (room, &name), user)?;
+        }
+    }
+    Ok(())
+}
+
 /// Deletes the rooms' invitations for a user who is being deleted.
 pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);

@@ -6,7 +6,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
-use crate::accounts::erasure::ERASED_NAME;
+use crate::accounts::erasure::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -202,7 +202,7 @@ pub(crate) fn set<V: View>(
     // Use the current name, or the stored one if the user was deleted.
     let user = match user == context.caller.id {
         true => context.caller.name.clone(),
-        false if context.read().row(at::Erasure { user })?.is_some() => ERASED_NAME.to_owned(),
+        false if is_erased(&context.read(), user)? => ERASED_NAME.to_owned(),
         false => context.read().row(at::User { user })?.map_or(mine.user, |row| row.name),
     };
     context.emit_and_record(

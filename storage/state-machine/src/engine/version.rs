@@ -24,12 +24,14 @@ use bincode::{Decode, Encode};
 
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, VersionRaised};
 use crate::engine::codec;
-use crate::engine::command::{Caller, Envelope};
+use crate::engine::command::{Caller, Command, Envelope};
 use crate::engine::keys::at;
+use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::rows::{JournalStartRow, StoredResult, VersionRow};
 use crate::engine::view::View;
+use crate::feeds::audit::Note;
 use crate::feeds::changes;
 use crate::moderation::former_accounts;
 use crate::policy::look_alikes;
@@ -138,6 +140,27 @@ pub const DISK_ERASURE: u32 = 5;
 
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
+/// Reads the cluster version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct GetVersion {}
+
+impl TypedQuery for GetVersion {
+    type Answer = u32;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<u32, Stop> {
+        Ok(state.read.version()?)
+    }
+}
+
 /// Returns the cluster version that an envelope needs. A node checks it before proposing, because an older build could
 /// not decode the envelope.
 pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
@@ -146,7 +169,14 @@ pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
         Caller::Root | Caller::User(_) => VERSION_FIRST,
         Caller::Session(_) => LOCKS_SESSIONS_EDITS,
     };
-    caller.max(fields).max(envelope.command.traits().since)
+    let notes = match &envelope.command {
+        Command::NoteAudit(audit) => audit.notes.iter().map(Note::version).max(),
+        _ => None,
+    };
+    caller
+        .max(fields)
+        .max(notes.unwrap_or(VERSION_FIRST))
+        .max(envelope.command.traits().since)
 }
 
 /// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not

@@ -320,6 +320,17 @@ pub struct Note {
     pub times: u32,
 }
 
+impl Note {
+    /// Returns the cluster version that the note needs. A node of an older build could not decode it.
+    pub fn version(&self) -> u32 {
+        let fields = self.about.iter().flat_map(|detail| match detail {
+            AuditDetail::Fields(fields) => fields.as_slice(),
+            _ => &[],
+        });
+        fields.map(|field| field.version()).fold(self.deed.version(), u32::max)
+    }
+}
+
 /// Adds records to the audit. The node that received the requests proposes it as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NoteAudit {

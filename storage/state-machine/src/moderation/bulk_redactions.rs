@@ -19,6 +19,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
 use crate::names;
+use crate::policy::enforce;
 
 /// The maximum number of bulk redactions stored per room. A new one replaces the oldest finished one, or is refused if
 /// all are still running.
@@ -261,7 +262,7 @@ pub struct ListRedactions {
 pub struct Redactions {
     pub began: Revision,
     pub sender_id: UserId,
-    /// The sender's name. `None` if the user was deleted.
+    /// The sender's name. `None` if the user was deleted, or the policy hides the user from the caller.
     pub sender: Option<String>,
     pub by: String,
     pub at_ms: u64,
@@ -294,7 +295,11 @@ impl TypedQuery for ListRedactions {
             if !moderates && row.sender != who.id {
                 continue;
             }
-            let user = read.row(at::User { user: row.sender })?;
+            // Anybody can own a room and name any id, so this must not show more than a search by id.
+            let user = match enforce::may_find_by_id(read, who, row.sender)? {
+                true => read.row(at::User { user: row.sender })?,
+                false => None,
+            };
             shown.push(Redactions {
                 began: at::Purge::decode(&key)?.began,
                 sender_id: row.sender,

@@ -25,6 +25,7 @@ pub enum ModerationRefusal {
     ReservedName,
     LookAlikeName,
     ErasureRunning,
+    ReorderedName,
 }
 
 impl ModerationRefusal {
@@ -35,7 +36,9 @@ impl ModerationRefusal {
             Self::SuspendedAdmin | Self::ErasureRunning | Self::PostingInDirectRoom | Self::TooManyChecks { .. } => {
                 Code::Conflict
             }
-            Self::SuspensionEndsInPast | Self::ReservedName | Self::LookAlikeName => Code::Invalid,
+            Self::SuspensionEndsInPast | Self::ReservedName | Self::LookAlikeName | Self::ReorderedName => {
+                Code::Invalid
+            }
             Self::SlowMode { .. } => Code::RateLimited,
         }
     }
@@ -62,7 +65,7 @@ impl ModerationRefusal {
             }
             Self::NotSuspended { user } => format!("\"{user}\" is not suspended"),
             Self::SuspendedAdmin => {
-                "an admin cannot be suspended: first change the role, or lift the suspension".to_owned()
+                "a user cannot be both an admin and suspended: take the role away or lift the suspension, whichever they have".to_owned()
             }
             Self::SuspensionEndsInPast => "until: the end of a suspension must be in the future".to_owned(),
             Self::ReadOnly {
@@ -77,6 +80,9 @@ impl ModerationRefusal {
             Self::FileOfAnother => "only the user who uploaded a file, admins and root may delete it".to_owned(),
             Self::ErasureRunning => {
                 "this user is being erased under another name: repeat the request when that is done".to_owned()
+            }
+            Self::ReorderedName => {
+                "display_name: must not contain characters that override the direction of text".to_owned()
             }
             Self::ReservedName => "this name is reserved for the staff: choose another".to_owned(),
             Self::LookAlikeName => "this name looks like that of another user: choose another".to_owned(),

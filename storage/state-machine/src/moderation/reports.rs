@@ -5,6 +5,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::erasure;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, RoomAccess, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -176,11 +177,12 @@ impl Rules for DismissReport {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let (read, who, rev) = (context.read(), &context.caller, self.report);
         let room = moderated_room(&read, who, &self.room)?;
-        let row = match read.row(at::RoomReport { room, rev })? {
-            Some(_) => Some(read.require(at::Report { rev })?).filter(|row| row.is_shown_to(who)),
-            None => None,
-        };
-        let mut row = row.ok_or(Refusal::NoReport { report: rev })?;
+        let missing = || Refusal::NoReport { report: rev };
+        read.row(at::RoomReport { room, rev })?.ok_or_else(missing)?;
+        let mut row = read.require(at::Report { rev })?;
+        if !row.is_shown_to(&read, who)? {
+            return Err(missing().into());
+        }
         context.check_conditions(Some(rev))?;
         row.is_dismissed = Since(true);
         context.put(at::Report { rev }, &row);
@@ -230,7 +232,7 @@ impl TypedQuery for ListRoomReports {
                 by: String::new(),
                 ..read.require(at::Report { rev })?
             };
-            row.is_shown_to(who).then(|| row.entity(read, rev)).transpose()
+            row.is_shown_to(read, who)?.then(|| row.entity(read, rev)).transpose()
         };
         let group = KeyGroup::of::<at::RoomReport>(room);
         Ok(list(read, group, after, self.page.limit, report, |last| last.report)?)
@@ -249,8 +251,12 @@ fn moderated_room<V: View + ?Sized>(
 }
 
 impl ReportRow {
-    fn is_shown_to(&self, who: &AuthenticatedCaller) -> bool {
-        who.is_admin() || self.copy.0.as_ref().is_some_and(|copy| copy.sender != who.id)
+    /// The copy of an erased user's message is only for admins.
+    fn is_shown_to<V: View + ?Sized>(&self, read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
+        Ok(match &self.copy.0 {
+            Some(copy) if !who.is_admin() => copy.sender != who.id && !erasure::is_erased(read, copy.sender)?,
+            _ => who.is_admin(),
+        })
     }
 
     pub(crate) fn entity<V: View + ?Sized>(self, read: &Reader<'_, V>, report: Revision) -> Result<Report, Fatal> {

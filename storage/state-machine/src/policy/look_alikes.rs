@@ -6,6 +6,7 @@
 
 use bincode::{Decode, Encode};
 use blake2::{Blake2b256, Digest};
+use unicode_normalization::UnicodeNormalization;
 
 use crate::engine::apply::Context;
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -63,6 +64,11 @@ pub(crate) fn check<V: View + ?Sized>(
     let is_reserved = |text: &str| RESERVED.map(letters).contains(&letters(text));
     if name.into_iter().chain(display_name).any(is_reserved) {
         return Err(ModerationRefusal::ReservedName.into());
+    }
+    // These characters change the order in which the others are shown.
+    let is_reordered = |text: &str| text.contains(|c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}'));
+    if display_name.is_some_and(is_reordered) {
+        return Err(ModerationRefusal::ReorderedName.into());
     }
     if let Some(name) = name {
         let key_of = |user| key(user, name).encode(read.space);
@@ -182,7 +188,7 @@ fn key(user: UserId, name: &str) -> at::LookAlike {
 /// Returns the skeleton in lower case. UTS 39 maps `I` to `l`, so `i` must follow, or the case would matter. The case of
 /// other scripts is left alone, because the tables of the standard library change with the compiler.
 fn skeleton(name: &str) -> String {
-    let lower: String = unicode_security::skeleton(name)
+    let lower: String = unicode_security::skeleton(&name.nfkc().collect::<String>())
         .map(|c| c.to_ascii_lowercase())
         .collect();
     unicode_security::skeleton(&lower)
@@ -214,6 +220,7 @@ mod tests {
             ("mona", "RNONA"),
             ("bob", "b0b"),
             ("ada", "ADA"),
+            ("ada", "ⓐda"),
         ] {
             assert_eq!(skeleton(one), skeleton(other), "{one} {other}");
         }

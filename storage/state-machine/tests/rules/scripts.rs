@@ -95,6 +95,7 @@ scripts! {
     services
     sessions
     shared_locks
+    strangers
     suspensions
     threads
     transactions

@@ -36,6 +36,9 @@ pub struct Erasure {
     pub reactions: u64,
     pub files: u64,
     pub rooms: u64,
+    /// True if nothing was erased, because the account was already deleted and no message has both its id and the name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unmatched: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

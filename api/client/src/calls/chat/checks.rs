@@ -113,8 +113,7 @@ pub enum CheckAnswer {
     Allow,
     /// The sender sees the reason.
     Refuse {
-        #[serde(default)]
-        reason: String,
+        reason: Option<String>,
     },
     /// Stores these texts instead, one for each message of the request.
     Replace {

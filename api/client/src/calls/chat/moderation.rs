@@ -105,7 +105,7 @@ pub struct NewRedactions {
 /// The progress of redacting one user's messages in a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Redactions {
-    /// The sender's name. Absent if the user was deleted.
+    /// The sender's name. Absent if the user was deleted, or the policy hides the user from the caller.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,

@@ -7,6 +7,7 @@ use std::path::Path;
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::{Client, wire};
+use quorate_state_machine::accounts::erasure::ERASED_NAME;
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use quorate_state_machine::{Message, UserId};
 use quorate_storage::state::inspect_checkpoint;
@@ -24,9 +25,34 @@ type Author = (u64, String);
 pub(super) struct Authors {
     seen: BTreeSet<Author>,
     renamed: BTreeMap<Author, String>,
+    /// The senders whom the running cluster has erased since the backup.
+    erased: BTreeSet<Author>,
 }
 
 impl Authors {
+    /// Removes from a message what an erasure since the backup has removed.
+    pub(super) fn apply_erasures(&self, message: &mut Message) {
+        let is_erased = |name: &str| self.erased.iter().any(|(_, erased)| erased == name);
+        if let Some(names) = message.mentions.0.take() {
+            let kept: Vec<&str> = names.split(' ').filter(|name| !is_erased(name)).collect();
+            message.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
+        }
+        if self
+            .erased
+            .iter()
+            .any(|(id, _)| message.sender_id.0 == Some(UserId(*id)))
+        {
+            (message.sender, message.kind) = (ERASED_NAME.to_owned(), "text".to_owned());
+            (message.text, message.attributes, message.client_id, message.mentions.0) = (None, None, None, None);
+            message.redacted_at_ms.get_or_insert(message.sent_at_ms);
+            message.files.0.clear();
+        }
+    }
+
+    pub(super) fn has_erased(&self) -> bool {
+        !self.erased.is_empty()
+    }
+
     /// Records the sender of a message, and returns the name under which the message is imported.
     pub(super) fn name_of(&mut self, message: &Message) -> String {
         let id = message.sender_id.0.unwrap_or(UserId::ROOT).0;
@@ -66,6 +92,10 @@ impl Authors {
                 if account.is_some_and(|user| user.user == *name) {
                     continue;
                 }
+                if account.is_none() && is_erased(client, *id).await? {
+                    self.erased.insert(author.clone());
+                    continue;
+                }
                 let named = match client.user(name).await {
                     Ok(user) => Some(user),
                     Err(error) if error.code() == Some("not_found") => None,
@@ -82,6 +112,15 @@ impl Authors {
     /// Returns the old and the new name of each renamed sender.
     pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
         self.renamed.iter().map(|((_, old), new)| (old.as_str(), new.as_str()))
+    }
+}
+
+async fn is_erased(client: &Client, id: u64) -> Result<bool, Failure> {
+    match client.erasure(id).await {
+        Ok(erasure) => Ok(erasure.is_some_and(|erasure| !erasure.unmatched)),
+        // A node of an older release has no erasures.
+        Err(error) if error.code() == Some("not_found") => Ok(false),
+        Err(error) => Err(error.into()),
     }
 }
 

@@ -106,10 +106,11 @@ pub(super) fn write_pages(
             after: RoomCursor::AfterSeq(last),
             limit: PAGE,
         };
-        let page = query_as_root(view, changes)?.map_err(refused)?;
-        for item in &page.items {
-            if let RoomChangeBody::Message(message) = &item.body {
+        let mut page = query_as_root(view, changes)?.map_err(refused)?;
+        for item in &mut page.items {
+            if let RoomChangeBody::Message(message) = &mut item.body {
                 last = message.seq;
+                authors.apply_erasures(message);
                 let line = line(message, authors.name_of(message), attachments.ids_of(message)?)?;
                 writeln!(lines, "{line}")?;
             }

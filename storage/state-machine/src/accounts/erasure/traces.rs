@@ -4,7 +4,7 @@
 
 use blake2::{Blake2b256, Digest};
 
-use super::{ERASED_NAME, ErasedCounts, ErasureRow};
+use super::{ERASED_NAME, ErasedCounts, ErasureRow, Proof};
 use crate::bus::consumers::{self, Queue, QueueRow};
 use crate::bus::incoming::IncomingRow;
 use crate::chat::files::{self, FileRow};
@@ -46,11 +46,8 @@ impl Targets {
         let (mut users, mut names) = (Vec::new(), Vec::new());
         for &user in ids {
             let row = read.require(at::Erasure { user })?;
-            for name in row
-                .names
-                .iter()
-                .filter(|name| *name != ERASED_NAME && *name != crate::names::ROOT)
-            {
+            let own = row.names.iter().filter(|_| row.proof != Proof::Missing);
+            for name in own.filter(|name| *name != ERASED_NAME && *name != crate::names::ROOT) {
                 if read.row(at::UserName { name })?.is_none_or(|owner| owner.user == user) {
                     names.push((name.clone(), user));
                 }
@@ -67,7 +64,17 @@ impl Targets {
     }
 
     fn has(&self, user: UserId) -> bool {
-        self.users.iter().any(|(id, _)| *id == user)
+        self.users
+            .iter()
+            .any(|(id, row)| *id == user && row.proof != Proof::Missing)
+    }
+
+    /// Returns the index of the user for whom a message of this sender is the missing proof.
+    fn proven_by(&self, sender: UserId, name: &str) -> Option<usize> {
+        let is_proven = |(id, row): &(UserId, ErasureRow)| {
+            *id == sender && row.proof == Proof::Missing && row.names.iter().any(|own| own == name)
+        };
+        self.users.iter().position(is_proven)
     }
 
     fn named(&self, name: &str) -> Option<UserId> {
@@ -132,7 +139,9 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             let row = MessageRowRef::from_bytes(value)?;
             let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
             let mentions_target = |names: &str| names.split(' ').any(|name| targets.has_name(name));
-            (targets.has(row.sender) && !is_erased) || row.mentions.0.is_some_and(mentions_target)
+            (targets.has(row.sender) && !is_erased)
+                || targets.proven_by(row.sender, row.sender_name).is_some()
+                || row.mentions.0.is_some_and(mentions_target)
         }
         Key::Reacted(key) => targets.has(key.user),
         Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
@@ -248,6 +257,10 @@ fn erase_in_room<V: View>(
         return rooms::remove(context, room, &row.name);
     }
     ERASED_NAME.clone_into(&mut row.created_by_name);
+    // The other member of a direct room may lack the right to change these.
+    if row.kind == RoomKind::Direct {
+        (row.title, row.attributes) = (None, None);
+    }
     context.put_invisible(at::Room { room }, &row);
     Ok(())
 }
@@ -261,6 +274,9 @@ fn erase_in_message<V: View>(
     mut row: MessageRow,
 ) -> Result<(), Fatal> {
     let sender = row.sender;
+    if let Some(index) = targets.proven_by(sender, &row.sender_name) {
+        targets.users[index].1.proof = Proof::JustFound;
+    }
     if !targets.has(sender) {
         let names = row.mentions.0.take().unwrap_or_default();
         let kept: Vec<&str> = names.split(' ').filter(|name| !targets.has_name(name)).collect();

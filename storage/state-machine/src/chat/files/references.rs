@@ -25,6 +25,8 @@ pub(crate) struct FileRoomRow {
     messages: u64,
     /// No later message of the room refers to the file. `None` if none has since cluster version 5.
     pub(super) last_seq: Since<5, Option<Seq>>,
+    /// True if only other users than the uploader have sent the file to the room.
+    pub(super) is_forwarded: Since<5, bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -83,7 +85,9 @@ pub(crate) fn add_references<V: View>(
         let read = context.read();
         let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
         named.push(row.file.clone());
-        let before = read.row(at::FileRoom { file, room })?.map_or(0, |here| here.messages);
+        let here = read.row(at::FileRoom { file, room })?;
+        let before = here.map_or(0, |here| here.messages);
+        let is_forwarded = row.sender != context.caller.id && here.is_none_or(|here| here.is_forwarded.0);
         if before == 0 {
             if row.sender != context.caller.id && !context.caller.is_root() {
                 // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
@@ -110,8 +114,12 @@ pub(crate) fn add_references<V: View>(
             put(context, row);
             context.put(at::RoomFile { room, file }, &RoomFileRow {});
         }
-        let (messages, last_seq) = (before + 1, context.since(Some(seq)));
-        context.put(at::FileRoom { file, room }, &FileRoomRow { messages, last_seq });
+        let here = FileRoomRow {
+            messages: before + 1,
+            last_seq: context.since(Some(seq)),
+            is_forwarded: context.since(is_forwarded),
+        };
+        context.put(at::FileRoom { file, room }, &here);
     }
     Ok(pack(&named))
 }

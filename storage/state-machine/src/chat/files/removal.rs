@@ -91,19 +91,20 @@ impl Rules for DeleteFile {
     }
 }
 
-/// Refuses a caller whom the other member of a direct room with this file has blocked.
+/// Refuses a caller who has sent the file to a direct room whose other member has blocked them.
 fn check_not_blocked<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     file: FileId,
 ) -> Result<(), Stop> {
     let range = KeyGroup::of::<at::FileRoom>(file).range(read.space);
-    for (key, _) in read
+    for (key, value) in read
         .view
         .scan(&range.start, &range.end, false, references::FILE_ROOMS_MAX as usize)?
     {
         let room = at::FileRoom::decode(&key)?.room;
         if let Some(row) = read.row(at::Room { room })?
+            && !FileRoomRow::from_bytes(&value).map_err(Fatal::from)?.is_forwarded.0
             && read.member(room, who.id, &who.name)?.is_some()
         {
             blocks::check_direct(read, who, &read.require(at::RoomName { name: &row.name })?)?;

@@ -8,6 +8,7 @@ use crate::bus::consumers::QueueKind;
 use crate::chat::messages::NewMessage;
 use crate::chat::rooms::UpdateRoom;
 use crate::engine::command::{Command, Patch};
+use crate::engine::version::{AUDIT, POLICY};
 use crate::entity::{Role, UserRole};
 use crate::ids::{Revision, Seq, UserId};
 use crate::moderation::bulk_redactions::Sender;
@@ -34,7 +35,7 @@ macro_rules! actions {
     };
 }
 
-// Tags are never reused, so add new actions at the end.
+// Tags are never reused, so add new actions at the end. `version` must know when a cluster version adds some.
 actions! {
     CreateUser = "user.create";
     UpdateUser = "user.update";
@@ -92,6 +93,17 @@ actions! {
     EraseDisks = "cluster.erase";
 }
 
+impl AuditAction {
+    /// Returns the cluster version that brought the action.
+    pub(super) fn version(self) -> u32 {
+        if self as u32 <= Self::DeleteIncoming as u32 {
+            AUDIT
+        } else {
+            POLICY
+        }
+    }
+}
+
 /// A detail of an audited action. Tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum AuditDetail {
@@ -134,6 +146,15 @@ pub enum Field {
 }
 
 impl Field {
+    /// Returns the cluster version that brought the field.
+    pub(super) fn version(self) -> u32 {
+        if self as u32 <= Self::Retention as u32 {
+            AUDIT
+        } else {
+            POLICY
+        }
+    }
+
     /// Returns the field's name in the API.
     pub fn name(self) -> &'static str {
         match self {

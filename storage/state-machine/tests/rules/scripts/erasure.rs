@@ -29,6 +29,7 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
                     show::optional(&mut line, "user", it.user.as_ref());
                     show::optional(&mut line, "by", it.by.as_ref());
                     show::optional(&mut line, "done_at", it.done_at_ms);
+                    show::optional(&mut line, "unmatched", it.is_unmatched.then_some(true));
                     line
                 })
             })
