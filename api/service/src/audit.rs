@@ -227,26 +227,11 @@ async fn write_pending(audit: &Audit) -> Option<Duration> {
 
 /// Writes the audit records to the Raft log exactly once, retrying until that succeeds. New records queue up meanwhile,
 /// within their limits. Returns `false` if the node has shut down.
-async fn write(audit: &Audit, mut notes: Vec<Note>) -> bool {
-    // Leave out refused requests for features that the cluster does not have yet. Older nodes could not decode them.
-    if notes.iter().any(|note| note.version() > AUDIT) {
-        let options = ReadOptions {
-            deadline: Instant::now() + WRITE_TIMEOUT,
-            level: Level::Present,
-            min_position: None,
-        };
-        let version = audit.replica.ask(Caller::Root, GetVersion::default(), options).await;
-        let version = version.ok().and_then(|read| read.answer.ok()).unwrap_or(AUDIT);
-        notes.retain(|note| note.version() <= version.max(AUDIT));
-    }
-    if notes.is_empty() {
-        return true;
-    }
-    let envelope = envelope(notes);
+async fn write(audit: &Audit, notes: Vec<Note>) -> bool {
+    let mut envelope = envelope(notes);
     loop {
-        let deadline = Instant::now() + WRITE_TIMEOUT;
-        match audit.replica.write(envelope.clone(), write_options(deadline)).await {
-            Ok(_) => return true,
+        match try_write(audit, &mut envelope).await {
+            Ok(()) => return true,
             Err(ReplicaError::ShuttingDown) => return false,
             Err(error) => tracing::debug!(%error, "failed to write audit records, retrying"),
         }
@@ -256,6 +241,32 @@ async fn write(audit: &Audit, mut notes: Vec<Note>) -> bool {
             () = audit.closing.cancelled() => tokio::time::sleep(FINISH_RETRY).await,
         }
     }
+}
+
+/// Leaves out refused requests for features that the cluster does not have yet, because older nodes could not decode
+/// them.
+async fn try_write(audit: &Audit, envelope: &mut Envelope) -> Result<(), ReplicaError> {
+    let deadline = Instant::now() + WRITE_TIMEOUT;
+    if let Command::NoteAudit(NoteAudit { notes }) = &mut envelope.command
+        && notes.iter().any(|note| note.version() > AUDIT)
+    {
+        let options = ReadOptions {
+            deadline,
+            level: Level::Present,
+            min_position: None,
+        };
+        let read = audit.replica.ask(Caller::Root, GetVersion::default(), options).await?;
+        let version = read.answer.unwrap_or_default().max(AUDIT);
+        notes.retain(|note| note.version() <= version);
+        if notes.is_empty() {
+            return Ok(());
+        }
+    }
+    audit
+        .replica
+        .write(envelope.clone(), write_options(deadline))
+        .await
+        .map(drop)
 }
 
 fn write_options(deadline: Instant) -> WriteOptions {

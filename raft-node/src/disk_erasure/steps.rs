@@ -94,16 +94,24 @@ impl Eraser {
             sleep(CHECK_INTERVAL).await;
             last = last.min(last_index());
         }
-        while take_snapshot(&self.core, &self.core.snapshots).await? < last {}
+        let mut snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
+        while snapshot < last {
+            snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
+        }
         self.core
             .raft
             .trigger()
             .purge_log(last)
             .await
             .map_err(io::Error::other)?;
-        // A leader postpones the purge while it sends these entries to a follower.
-        while self.log.state().purged.is_none_or(|id| id.index < last) {
+        // A leader postpones the purge while it sends these entries to a follower. If it stops leading meanwhile, only a
+        // newer snapshot makes openraft try again.
+        let is_left = || self.log.state().purged.is_none_or(|id| id.index < last);
+        while is_left() {
             sleep(CHECK_INTERVAL).await;
+            if is_left() && !self.core.leads() && self.core.applied.borrow().index() > snapshot {
+                snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
+            }
         }
         tokio::task::spawn_blocking(move || erasure.finish()).await?
     }

@@ -29,6 +29,7 @@ pub(super) struct PendingUploads(Mutex<BTreeMap<Digest, Pending>>);
 struct Pending {
     count: usize,
     first_began: Instant,
+    last_began: Instant,
     /// The time at which all of them have failed, unless they were recorded.
     until: Instant,
 }
@@ -40,9 +41,10 @@ impl PendingUploads {
         let pending = all.entry(digest).or_insert(Pending {
             count: 0,
             first_began: now,
+            last_began: now,
             until: now,
         });
-        (pending.count, pending.until) = (pending.count + 1, now + time);
+        (pending.count, pending.last_began, pending.until) = (pending.count + 1, now, now + time);
     }
 
     /// Ends a recorded upload. Returns whether it was so fast that no node can have removed its copy.
@@ -63,9 +65,10 @@ impl PendingUploads {
 }
 
 impl<S: StateStore> Files<S> {
-    /// Waits until each content that is unreferenced now has been removed or has become referenced.
+    /// Waits until each content that is unreferenced now has been removed, has become referenced or was uploaded
+    /// again.
     pub(crate) async fn erase_unreferenced(&self) -> io::Result<()> {
-        let (state, copying) = (self.core.state.clone(), self.copies.digests());
+        let (began, state, copying) = (Instant::now(), self.core.state.clone(), self.copies.digests());
         let list = move |dir: &FileDir| {
             let mut left = sweep(dir, &state, copying.clone(), &copying, |_| false)?;
             for first_byte in 0..=u8::MAX {
@@ -79,7 +82,13 @@ impl<S: StateStore> Files<S> {
             let now = Instant::now();
             // Collect these first. An upload that ends later is then in the state that is read below.
             let mut in_use = self.copies.digests();
-            in_use.extend(self.pending.unexpired().keys());
+            for (digest, pending) in self.pending.unexpired().iter() {
+                in_use.insert(*digest);
+                // Otherwise a user who keeps repeating a refused upload could hold up the erasure.
+                if pending.last_began > began {
+                    left.remove(digest);
+                }
+            }
             if self.core.catch_up().await.is_err() {
                 continue;
             }

@@ -6,8 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use quorate_state_machine::Code;
-use quorate_state_machine::chat::contents::{Content, Digest};
-use sha2::{Digest as _, Sha256};
+use quorate_state_machine::chat::contents::Content;
 use tokio::time::Instant;
 
 use crate::config::Limits;
@@ -75,18 +74,6 @@ impl<'a> Incoming<'a> {
         stored.map_err(|error| match error {
             PutError::Source(error) => Error::internal(format!("failed to store the file: {error}"), false),
             PutError::Replica(error) => Error::from_replica(error, true, ""),
-        })
-    }
-
-    /// Returns the upload's digest and size without storing it.
-    pub(crate) async fn measure(&mut self) -> Result<Content, Error> {
-        let mut hash = Sha256::new();
-        while let Some(piece) = self.piece().await? {
-            hash.update(&piece);
-        }
-        Ok(Content {
-            digest: Digest(hash.finalize().into()),
-            bytes: self.bytes,
         })
     }
 

@@ -26,8 +26,6 @@ pub struct Upload {
     media_type: &'static str,
     pixels: Option<thumbnails::Size>,
     quota_bytes: u64,
-    /// Whether an earlier request with the same idempotency key has stored the file.
-    is_repeated: bool,
     _slot: TransferSlot,
 }
 
@@ -53,14 +51,10 @@ pub async fn receive(
     let slot = files.uploads.take(allowance.user)?;
 
     let mut incoming = Incoming::new(body, limits, allowance.bytes, allowance.keeps_location);
-    let content = match allowance.is_repeated {
-        true => incoming.measure().await?,
-        false => {
-            files.unrecorded.check(allowance.user, quota_bytes)?;
-            let arrived = |bytes| files.unrecorded.arrived(allowance.user, bytes);
-            incoming.store(&*store(service)?, &arrived).await?
-        }
-    };
+    // A repeated upload is stored too. The first one may have failed before its copies were confirmed.
+    files.unrecorded.check(allowance.user, quota_bytes)?;
+    let arrived = |bytes| files.unrecorded.arrived(allowance.user, bytes);
+    let content = incoming.store(&*store(service)?, &arrived).await?;
     let head = incoming.head;
     let sniffed = tokio::task::spawn_blocking(move || {
         let media_type = sniff::media_type(&head);
@@ -73,7 +67,6 @@ pub async fn receive(
         media_type,
         pixels,
         quota_bytes,
-        is_repeated: allowance.is_repeated,
         _slot: slot,
     })
 }
@@ -96,18 +89,16 @@ pub async fn record(
         },
         link_key: LinkKey(rand::random()),
         quota_bytes: upload.quota_bytes,
-        is_stored: !upload.is_repeated,
+        is_stored: true,
     };
     let committed = service
         .write(context, terms, command.into())
         .await?
         .into_typed::<AddFile>()?;
-    if !upload.is_repeated {
-        service.files.unrecorded.recorded(upload.user, upload.content.bytes);
-        if let Err(error) = store(service)?.confirm(upload.content).await {
-            let unknown = ReplicaError::CommitUnknown(error.to_string());
-            return Err(Error::from_replica(unknown, false, ""));
-        }
+    service.files.unrecorded.recorded(upload.user, upload.content.bytes);
+    if let Err(error) = store(service)?.confirm(upload.content).await {
+        let unknown = ReplicaError::CommitUnknown(error.to_string());
+        return Err(Error::from_replica(unknown, false, ""));
     }
     Ok(committed)
 }

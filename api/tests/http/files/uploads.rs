@@ -43,13 +43,15 @@ async fn a_repeated_upload_is_the_same_file_also_when_it_has_filled_the_quota() 
     let headers = [ANN, ("idempotency-key", "k"), ("content-length", "10")];
     let post = |body: &'static str| node.send("POST", "/v1/files", &headers, body);
     let first = post("ten bytes.").await.expect(201);
+    // The first request may have failed before the nodes confirmed their copies.
+    node.replica.files.contents.lock().unwrap().clear();
     let again = post("ten bytes.").await.expect(201);
+    assert_eq!(node.replica.files.contents.lock().unwrap().len(), 1);
     assert_eq!(
         (again.json(), again.header("idempotency-replayed")),
         (first.json(), "true")
     );
     post("ten others").await.problem(422, "idempotency_mismatch");
-    assert_eq!(node.replica.files.contents.lock().unwrap().len(), 1);
 }
 
 #[tokio::test]

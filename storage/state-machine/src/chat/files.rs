@@ -167,7 +167,7 @@ pub struct Allowance {
     pub user: UserId,
     /// The remaining quota.
     pub bytes: u64,
-    /// Whether the idempotency key already has a result, so that the bytes need not be stored.
+    /// Whether the idempotency key already has a result, so that no quota applies.
     pub is_repeated: bool,
     /// Whether the policy lets a photo keep its location.
     pub keeps_location: bool,
