@@ -359,9 +359,9 @@ fn a_step_of_an_erasure_costs_the_same_in_a_long_room() {
             world.apply(EntryMeta::default(), &step).response.unwrap();
         }
     };
-    let (by_leader, by_replica) = rows_read(9000);
-    // The leader stops after 8,192 rows, and reads them 64 at a time.
-    assert!((8192..8192 + 64 + 10).contains(&by_leader), "{by_leader}");
+    let (by_leader, by_replica) = rows_read(2000);
+    // The leader stops after 1,024 rows, and reads them 16 at a time.
+    assert!((1024..1024 + 16 + 10).contains(&by_leader), "{by_leader}");
     assert_eq!(by_replica, rows_read(100).1);
 }
 

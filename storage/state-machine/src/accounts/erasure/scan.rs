@@ -20,10 +20,10 @@ use crate::ids::{Revision, SpaceId, UserId};
 /// The maximum number of users that one scan erases. Further ones wait for the next scan.
 const USERS_PER_SCAN_MAX: usize = 100;
 /// The number of rows that the leader reads for one step, and the number that it reads at once.
-const ROWS_PER_STEP_MAX: usize = 8192;
-const ROWS_AT_ONCE: usize = 64;
-/// The maximum number of rows that one step changes.
-const CHANGES_PER_STEP_MAX: usize = 16;
+const ROWS_PER_STEP_MAX: usize = 1024;
+const ROWS_AT_ONCE: usize = 16;
+/// The maximum number of rows that one step changes. Larger steps are faster, but the sends behind them wait longer.
+const CHANGES_PER_STEP_MAX: usize = 4;
 /// How long a scan waits for audit records to reach the audit files. It then leaves those that have not.
 const AUDIT_WAIT_MS: u64 = 60_000;
 

@@ -87,7 +87,7 @@ fn a_user_in_many_rooms_is_erased_in_steps_even_after_a_restore() {
         let step = leader_step(&world, 0);
         apply_all(&mut world, step);
     }
-    assert_eq!(erasures(&world)[0].counts.messages, 16);
+    assert_eq!(erasures(&world)[0].counts.messages, 4);
     let mut world = begin_new_epoch(&world, 1_700_000_000_000_000);
     finish(&mut world, 0);
     assert_eq!(erasures(&world)[0].counts.messages, 40);
