@@ -110,7 +110,9 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             "conflict",
         ) => Some("only below cluster version 4"),
         ("PUT", "/v1/rooms/{room}/members/{user}", "invalid") => Some("an unknown user in the path is a 404"),
-        ("POST", "/v1/cluster/erase", "conflict") => Some("only below cluster version 5"),
+        ("POST", "/v1/cluster/erase", "conflict") | ("GET", "/v1/users/{user}/export", "conflict") => {
+            Some("only below cluster version 5")
+        }
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),
         ("DELETE", "/v1/sessions/{session}" | "/v1/me/data/{name}", "conflict") => Some("only below cluster version 4"),
