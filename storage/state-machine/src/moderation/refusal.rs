@@ -7,7 +7,7 @@ use crate::engine::rejection::{Cause, Code, Stop};
 use crate::entity::Senders;
 use crate::ids::UserId;
 
-/// A part of [`Refusal`]. It is stored, so tags are never reused.
+/// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub enum ModerationRefusal {
