@@ -185,9 +185,7 @@ async fn unanswered_sends_are_resent_unchanged_to_another_node() {
         let seqs: Vec<_> = answers.into_iter().map(|answer| answer.unwrap().seq).collect();
         assert_eq!(seqs, [2, 3, 4], "resent in their original order");
         let strip = |frames: Vec<(usize, Value)>| frames.into_iter().map(|(_, frame)| frame).collect::<Vec<_>>();
-        // The client may connect to the first node once more before it turns to the second.
-        let original = first.frames().into_iter().filter(|(connection, _)| *connection == 0);
-        assert_eq!(strip(original.collect())[1..], strip(second.frames())[..]);
+        assert_eq!(strip(first.frames())[1..], strip(second.frames())[..]);
     }
 }
 
