@@ -5,6 +5,7 @@ pub mod exports;
 mod incoming;
 pub mod link;
 mod location;
+mod office;
 pub mod sniff;
 pub mod store;
 pub mod thumbnails;

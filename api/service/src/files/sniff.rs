@@ -1,13 +1,16 @@
 //! Detects a file's type from its first bytes, ignoring the type that the sender declares. It never reports a type that
 //! browsers execute: HTML, SVG, XML and scripts become plain text.
 
+use super::office;
+
 pub const TEXT: &str = "text/plain";
 pub(crate) const UNKNOWN: &str = "application/octet-stream";
 
 pub(crate) fn media_type(head: &[u8]) -> &'static str {
     let has = |part: &[u8], word: &[u8]| part.windows(word.len()).any(|window| window == word);
-    match infer::get(head).map_or(UNKNOWN, |kind| kind.mime_type()) {
-        "application/pdf" => "application/pdf",
+    let known = || infer::get(head).map_or(UNKNOWN, |kind| kind.mime_type());
+    match office::type_by_content(head).unwrap_or_else(known) {
+        document @ ("application/pdf" | "application/rtf") => document,
         // Check for text first, because some signatures are just two letters that could begin a sentence.
         _ if is_text(head) => TEXT,
         "video/webm" => {

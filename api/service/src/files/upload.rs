@@ -10,7 +10,7 @@ use super::download::store;
 use super::incoming::Incoming;
 use super::store::Pieces;
 use super::transfer_slots::TransferSlot;
-use super::{sniff, thumbnails};
+use super::{office, sniff, thumbnails};
 use crate::context::Context;
 use crate::dispatch::{Committed, Consistency, WriteTerms};
 use crate::error::Error;
@@ -79,11 +79,14 @@ pub async fn record(
     upload: Upload,
     name: Option<String>,
 ) -> Result<Committed<File>, Error> {
+    let by_name = name
+        .as_deref()
+        .and_then(|name| office::type_by_name(upload.media_type, name));
     let command = AddFile {
         file: File {
             id: FileId(rand::random()),
             content: upload.content,
-            media_type: upload.media_type.to_owned(),
+            media_type: by_name.unwrap_or(upload.media_type).to_owned(),
             name,
             pixels: upload.pixels,
         },

@@ -1,5 +1,7 @@
 //! Tests downloads: media types, ranges, file names and signed links.
 
+use std::io::Write;
+
 use aws_lc_rs::hmac;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -62,6 +64,53 @@ async fn media_is_served_inline_and_everything_else_as_an_attachment() {
         assert_eq!(reply.header("x-content-type-options"), "nosniff");
         assert!(reply.header("content-security-policy").starts_with("sandbox;"));
         assert_eq!(reply.body, bytes);
+    }
+}
+
+#[tokio::test]
+async fn office_documents_get_their_type_whatever_the_order_of_their_parts() {
+    const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+    const DOCX: &str = "application/vnd.openxmlformats-officedocument.wordprocessingml.document";
+    let node = Node::with_fixtures().await;
+    let zip = |entries: &[(&str, usize)]| {
+        let mut zip = zip::ZipWriter::new_stream(Vec::new());
+        let options = zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
+        for (name, bytes) in entries {
+            zip.start_file(*name, options).unwrap();
+            zip.write_all(&vec![b'x'; *bytes]).unwrap();
+        }
+        zip.finish().unwrap().into_inner()
+    };
+    let compound = |stream: &str| {
+        let name: Vec<u8> = stream.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        [b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", &[0; 632][..], &name, &[0; 400]].concat()
+    };
+    let sheet = zip(&[
+        ("_rels/.rels", 9),
+        ("docProps/app.xml", 9),
+        ("docProps/core.xml", 9),
+        ("xl/workbook.xml", 9),
+    ]);
+    let late = zip(&[("docProps/thumbnail.jpeg", 300_000), ("word/document.xml", 9)]);
+    for (bytes, name, media_type) in [
+        (sheet.clone(), "budget", XLSX),
+        (sheet, "budget.XLSM", "application/vnd.ms-excel.sheet.macroenabled.12"),
+        (
+            zip(&[("[Content_Types].xml", 9), ("word/document.xml", 9)]),
+            "letter.html",
+            DOCX,
+        ),
+        (late, "letter.docx", DOCX),
+        (zip(&[("word/list.txt", 9)]), "games.zip", "application/zip"),
+        (zip(&[("notes/word/a.txt", 9)]), "notes.xls", "application/zip"),
+        (compound("Workbook"), "budget", "application/vnd.ms-excel"),
+        (compound("Workbooks"), "setup.msi", "application/x-ole-storage"),
+        (compound(""), "talk.ppt", "application/vnd.ms-powerpoint"),
+        (b"{\\rtf1 Dear Ann}".to_vec(), "letter", "application/rtf"),
+        (b"<script>1</script>".to_vec(), "letter.docx", "text/plain"),
+    ] {
+        let made = node.send("POST", &format!("/v1/files?name={name}"), &[], bytes).await;
+        assert_eq!(made.expect(201).json()["type"], media_type, "{name}");
     }
 }
 
