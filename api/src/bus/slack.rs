@@ -1,16 +1,26 @@
 //! Converts the payload of a Slack incoming webhook to the text of a message. The JSON is first made canonical, and its
 //! parts are then read as slices of that text.
 
+mod markup;
+
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
+pub(crate) use self::markup::Mentioned;
 use crate::http::json::raw::CanonicalObject;
 use crate::http::json::scan::{JsonSlice, Outline};
 use crate::http::problem::Problem;
 use crate::http::{json, percent};
 
-/// Returns the message text for a body that is JSON, or a form with JSON in `payload`. The media type is ignored,
-/// because tools send both under any type.
-pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
+/// The line that follows the beginning of a text that was too long.
+const SHORTENED: &str = "\n[shortened]";
+/// A shortened text keeps the links of its buttons, up to this many bytes. Further ones are lost with the text.
+const BUTTONS_BYTES_MAX: usize = 4 << 10;
+/// A text is cut at a blank, so that no link is broken, unless that loses more than this many bytes.
+const WORD_BYTES_MAX: usize = 2 << 10;
+
+/// Returns the message text and its mentions for a body that is JSON, or a form with JSON in `payload`. The media type
+/// is ignored, because tools send both under any type.
+pub(crate) fn message_of(body: &[u8]) -> Result<(String, Mentioned), Problem> {
     let payload = match form_payload(body)? {
         Some(payload) => canonical(payload.as_bytes())?,
         None => canonical(body)?,
@@ -20,10 +30,8 @@ pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
     if !(matches!(text.text, "" | "null") || text.text.starts_with('"')) {
         return Err(Problem::bad_request("text must be a string"));
     }
-    let mut lines = Lines {
-        summary: plain_text(text),
-        all: String::new(),
-    };
+    let mut lines = Lines::default();
+    lines.summary = lines.plain_text(text);
     lines.blocks(blocks);
     elements(attachments).for_each(|attachment| lines.attachment(attachment));
     let mut text = lines.all;
@@ -34,11 +42,23 @@ pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
         None => Err(Problem::bad_request(
             "the message is empty: put its text in `text`, `blocks` or `attachments`",
         )),
-        Some(_) if text.len() > TEXT_BYTES_MAX => Err(Problem::too_large(format!(
-            "`text`, `blocks` and `attachments` may add up to at most {TEXT_BYTES_MAX} bytes of text"
-        ))),
-        Some(_) => Ok(text),
+        Some(_) if text.len() > TEXT_BYTES_MAX => Ok((shorten(&text, &lines.buttons), lines.mentioned)),
+        Some(_) => Ok((text, lines.mentioned)),
     }
+}
+
+/// Returns the beginning of a text that is too long for a message, followed by the buttons that were cut off.
+fn shorten(text: &str, buttons: &str) -> String {
+    let start = &text[..text.floor_char_boundary(TEXT_BYTES_MAX - SHORTENED.len() - buttons.len())];
+    let blank = start.rfind(char::is_whitespace);
+    let start = &start[..blank
+        .filter(|at| start.len() - at <= WORD_BYTES_MAX)
+        .unwrap_or(start.len())];
+    let lost = buttons.lines().filter(|line| !start.contains(line));
+    [start, SHORTENED]
+        .into_iter()
+        .chain(lost.flat_map(|line| ["\n", line]))
+        .collect()
 }
 
 fn canonical(body: &[u8]) -> Result<String, Problem> {
@@ -95,12 +115,16 @@ fn string(value: JsonSlice<'_>) -> Option<String> {
         .then(|| serde_json::from_str(value.text).ok())?
 }
 
+#[derive(Default)]
 struct Lines {
     /// The payload's `text` field. If the payload also has `blocks`, this field often just summarises them for
     /// notifications. So it is cleared if a line of the blocks repeats it.
     summary: String,
     /// The non-blank lines, each ending in a newline. Stops growing once it is too long for a message.
     all: String,
+    /// The lines of the buttons that have a link, each ending in a newline.
+    buttons: String,
+    mentioned: Mentioned,
 }
 
 impl Lines {
@@ -115,33 +139,55 @@ impl Lines {
     }
 
     fn text(&mut self, text: JsonSlice<'_>) {
-        self.push(plain_text(text));
+        let line = self.plain_text(text);
+        self.push(line);
     }
 
     fn pair(&mut self, first: JsonSlice<'_>, between: &str, second: JsonSlice<'_>) {
-        let (first, second) = (plain_text(first), plain_text(second));
+        let line = self.join(first, between, second);
+        self.push(line);
+    }
+
+    fn join(&mut self, first: JsonSlice<'_>, between: &str, second: JsonSlice<'_>) -> String {
+        let (first, second) = (self.plain_text(first), self.plain_text(second));
         let between = if first.is_empty() || second.is_empty() {
             ""
         } else {
             between
         };
-        self.push(first + between + &second);
+        first + between + &second
+    }
+
+    /// Adds a text that is a button if it has a URL.
+    fn button(&mut self, text: JsonSlice<'_>, url: JsonSlice<'_>) {
+        let line = self.join(text, " ", url);
+        if url.text.starts_with('"') && self.buttons.len() + line.len() < BUTTONS_BYTES_MAX {
+            self.buttons.extend([line.as_str(), "\n"]);
+        }
+        self.push(line);
     }
 
     fn blocks(&mut self, blocks: JsonSlice<'_>) {
-        for block in elements(blocks).filter(|block| block.text.starts_with('{')) {
-            let names = ["type", "text", "url", "fields", "alt_text", "image_url", "elements"];
-            let [type_, text, url, own_fields, alt_text, image_url, children] = fields(block, names);
-            if let Some("rich_text_section" | "rich_text_quote" | "rich_text_preformatted") = string(type_).as_deref() {
-                self.push(elements(children).map(rich_text).collect());
-                continue;
-            }
-            self.pair(text, " ", url);
-            elements(own_fields).for_each(|field| self.text(field));
-            self.pair(alt_text, " ", image_url);
-            // This recursion is bounded, because the conversion to canonical JSON limits the nesting depth.
-            self.blocks(children);
+        elements(blocks).for_each(|block| self.block(block));
+    }
+
+    /// The recursion is bounded, because the conversion to canonical JSON limits the nesting depth.
+    fn block(&mut self, block: JsonSlice<'_>) {
+        if !block.text.starts_with('{') {
+            return;
         }
+        let [type_, text, url, own_fields] = fields(block, ["type", "text", "url", "fields"]);
+        let [alt_text, image_url, children, accessory] =
+            fields(block, ["alt_text", "image_url", "elements", "accessory"]);
+        if let Some("rich_text_section" | "rich_text_quote" | "rich_text_preformatted") = string(type_).as_deref() {
+            let line = elements(children).map(|piece| self.rich_text(piece)).collect();
+            return self.push(line);
+        }
+        self.button(text, url);
+        elements(own_fields).for_each(|field| self.text(field));
+        self.pair(alt_text, " ", image_url);
+        self.blocks(children);
+        self.block(accessory);
     }
 
     fn attachment(&mut self, attachment: JsonSlice<'_>) {
@@ -150,8 +196,9 @@ impl Lines {
             fields(attachment, ["pretext", "author_name", "title", "title_link", "text"]);
         let [own_fields, blocks, fallback, image_url, footer] =
             fields(attachment, ["fields", "blocks", "fallback", "image_url", "footer"]);
+        let [author_link, actions] = fields(attachment, ["author_link", "actions"]);
         self.text(pretext);
-        self.text(author);
+        self.pair(author, " ", author_link);
         self.pair(title, " ", link);
         self.text(text);
         for [title, value] in elements(own_fields).map(|field| fields(field, ["title", "value"])) {
@@ -162,47 +209,31 @@ impl Lines {
             self.text(fallback);
         }
         self.text(image_url);
+        self.blocks(actions);
         self.text(footer);
     }
-}
 
-/// Returns the plain text of a string, a number, or a Slack text object.
-fn plain_text(text: JsonSlice<'_>) -> String {
-    match text.text.bytes().next() {
-        Some(b'"') => without_markup(&string(text).unwrap_or_default()),
-        Some(b'-' | b'0'..=b'9') => text.text.to_owned(),
-        Some(b'{') => plain_text(fields(text, ["text"])[0]),
-        _ => String::new(),
+    /// Returns the plain text of a string, a number, or a Slack text object.
+    fn plain_text(&mut self, text: JsonSlice<'_>) -> String {
+        match text.text.bytes().next() {
+            Some(b'"') => self.mentioned.convert(&string(text).unwrap_or_default()),
+            Some(b'-' | b'0'..=b'9') => text.text.to_owned(),
+            Some(b'{') => self.plain_text(fields(text, ["text"])[0]),
+            _ => String::new(),
+        }
     }
-}
 
-/// Returns the text of one rich text element. Rich text has no markup.
-fn rich_text(piece: JsonSlice<'_>) -> String {
-    match fields(piece, ["text", "url", "name"]).map(string) {
-        [Some(label), Some(url), _] => format!("{label} ({url})"),
-        [Some(text), ..] | [_, Some(text), _] => text,
-        [_, _, Some(emoji)] => format!(":{emoji}:"),
-        _ => String::new(),
+    /// Returns the text of one rich text element. Rich text has no markup.
+    fn rich_text(&mut self, piece: JsonSlice<'_>) -> String {
+        match fields(piece, ["text", "url", "name", "user_id", "range"]).map(string) {
+            [label, Some(url), ..] => markup::link(label.as_deref(), &url),
+            [Some(text), ..] => text,
+            [_, _, Some(emoji), ..] => format!(":{emoji}:"),
+            [.., Some(user), _] => self.mentioned.user(&user),
+            [.., Some(range)] => self.mentioned.everybody(&range),
+            _ => String::new(),
+        }
     }
-}
-
-/// Converts Slack's `<url|label>` links to plain text and unescapes `<`, `>` and `&`. Other markup is kept.
-fn without_markup(text: &str) -> String {
-    let mut parts = text.split('<');
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let is_link = ["http://", "https://", "mailto:"]
-            .iter()
-            .any(|scheme| part.starts_with(scheme));
-        plain += &match part.split_once('>').filter(|_| is_link) {
-            Some((link, rest)) => match link.split_once('|') {
-                Some((url, label)) => format!("{label} ({url}){rest}"),
-                None => format!("{link}{rest}"),
-            },
-            None => format!("<{part}"),
-        };
-    }
-    plain.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 
 #[cfg(test)]
@@ -212,7 +243,7 @@ mod tests {
     use super::*;
 
     fn text(payload: Value) -> String {
-        text_of(payload.to_string().as_bytes()).unwrap()
+        message_of(payload.to_string().as_bytes()).unwrap().0
     }
 
     #[test]
@@ -267,13 +298,81 @@ mod tests {
     }
 
     #[test]
+    fn buttons_and_authors_keep_their_links() {
+        let button = json!({"type": "button", "text": {"text": "Logs"}, "url": "http://a.test"});
+        let payload = json!({
+            "blocks": [{"type": "section", "text": {"text": "Down"}, "accessory": button}],
+            "attachments": [{"author_name": "ci", "author_link": "http://b.test",
+                "actions": [{"type": "button", "text": "Runbook", "url": "http://c.test"}]}],
+        });
+        let lines = "Down\nLogs http://a.test\nci http://b.test\nRunbook http://c.test";
+        assert_eq!(text(payload), lines);
+    }
+
+    #[test]
+    fn mentions_become_text_and_are_collected_unless_they_are_escaped() {
+        let rich = json!([{"type": "rich_text_section", "elements": [
+            {"type": "user", "user_id": "eve"}, {"type": "broadcast", "range": "here"},
+        ]}]);
+        for (payload, plain, whole_room, users) in [
+            (
+                json!({"text": "<@ann> <@U1|bob> <@ann>"}),
+                "@ann @bob @ann",
+                false,
+                &["ann", "bob"][..],
+            ),
+            (
+                json!({"text": "<!channel>: see <#C1|ops>"}),
+                "@channel: see #ops",
+                true,
+                &[],
+            ),
+            (
+                json!({"text": "<!date^1^{date}|1 May> <!subteam^S1|@ops>"}),
+                "1 May @ops",
+                false,
+                &[],
+            ),
+            (
+                json!({"text": "&lt;!here&gt; <!doctype> <@> <ü>"}),
+                "<!here> <!doctype> <@> <ü>",
+                false,
+                &[],
+            ),
+            (json!({ "blocks": rich }), "@eve@here", true, &["eve"]),
+        ] {
+            let (text, mentioned) = message_of(payload.to_string().as_bytes()).unwrap();
+            assert_eq!((text.as_str(), mentioned.whole_room), (plain, whole_room));
+            assert_eq!(mentioned.users, users);
+        }
+    }
+
+    #[test]
+    fn a_long_text_is_cut_between_words_or_characters_and_keeps_its_buttons() {
+        let button = |url: &str| json!({"text": "Open", "url": url});
+        let long = text(json!({"attachments": [
+            {"actions": [button("http://early.test")]},
+            {"text": "http://host.test/down ".repeat(9000), "actions": [button("http://late.test")]},
+        ]}));
+        assert!(long.starts_with("Open http://early.test\nhttp://host.test/down "));
+        assert!(long.ends_with(" http://host.test/down\n[shortened]\nOpen http://late.test"));
+        let unbroken = text(json!({"text": format!("a {}", "茶".repeat(30_000))}));
+        assert!(unbroken.ends_with("茶\n[shortened]"));
+        for text in [long, unbroken] {
+            assert!((TEXT_BYTES_MAX - 100..=TEXT_BYTES_MAX).contains(&text.len()));
+        }
+        let longest = "x".repeat(TEXT_BYTES_MAX);
+        assert_eq!(text(json!({ "text": longest })), longest);
+    }
+
+    #[test]
     fn forms_are_read_encoded_or_not() {
         for body in [
             "a=b&payload=%7B%22text%22%3A%221%2B1+%26+100%25%22%7D&c",
             r#"payload={"text":"1+1 & 100%"}"#,
             r#" {"text":"1+1 & 100%","x":"&payload="}"#,
         ] {
-            assert_eq!(text_of(body.as_bytes()).unwrap(), "1+1 & 100%", "{body}");
+            assert_eq!(message_of(body.as_bytes()).unwrap().0, "1+1 & 100%", "{body}");
         }
         for body in [
             "",
@@ -285,7 +384,7 @@ mod tests {
             r#"{"text":" "}"#,
             r#"{"text":1}"#,
         ] {
-            assert_eq!(text_of(body.as_bytes()).unwrap_err().code(), "bad_request", "{body}");
+            assert_eq!(message_of(body.as_bytes()).unwrap_err().code(), "bad_request", "{body}");
         }
     }
 }

@@ -8,15 +8,16 @@ use quorate_client::wire;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::token;
 use quorate_service::error::Kind;
-use quorate_service::replica::WriteOptions;
+use quorate_service::replica::{Level, WriteOptions};
 use quorate_state_machine::bus::incoming::{
     AddIncoming, DeleteIncoming, FindIncoming, Incoming, IncomingTarget, ListIncoming,
 };
-use quorate_state_machine::{Code, Conditions, Envelope, Idempotency, RoomId, SpaceId};
+use quorate_state_machine::chat::mentions::AllowedMentions;
+use quorate_state_machine::{Caller, Code, Conditions, Envelope, Idempotency, Mentions, RoomId, SpaceId};
 use schemars::json_schema;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::bus::slack;
+use crate::bus::slack::{self, Mentioned};
 use crate::http::header_names::{IDEMPOTENCY_KEY, X_USER};
 use crate::http::operation::{Operation, RatePolicy};
 use crate::http::params::number;
@@ -177,8 +178,10 @@ async fn post(call: Call) -> Result<Response, Problem> {
         .long_work
         .acquire_for_body(call.body.len(), call.timeout()?)
         .await?;
-    let mut message = wire::Post::new(slack::text_of(&call.body)?);
+    let (text, mentioned) = slack::message_of(&call.body)?;
     drop(permit);
+    let mut message = wire::Post::new(text);
+    message.mentions = allowed_mentions(&call, &caller, &room, mentioned).await?;
     message.attributes = Some([("incoming".to_owned(), name.into())].into_iter().collect());
     let envelope = Envelope {
         space: SpaceId::MAIN,
@@ -195,6 +198,28 @@ async fn post(call: Call) -> Result<Response, Problem> {
     };
     let committed = call.app.propose(envelope, options, INCOMING_ROUTE).await?;
     Ok(reply::plain(StatusCode::OK, "ok").with_commit(&committed))
+}
+
+/// Returns the mentions that the hook's sender may use. A tool cannot know the room's members, so other mentions stay
+/// plain text and do not cause a refusal.
+async fn allowed_mentions(
+    call: &Call,
+    sender: &Caller,
+    room: &str,
+    mentioned: Mentioned,
+) -> Result<Option<wire::Mentions>, Problem> {
+    if mentioned == Mentioned::default() {
+        return Ok(None);
+    }
+    let question = AllowedMentions::new(room.to_owned(), mentioned.whole_room, mentioned.users);
+    let allowed = call
+        .app
+        .query(INCOMING_ROUTE, sender, question, Level::Present, call.deadline()?);
+    Ok(match allowed.await?.map_err(Problem::refused)? {
+        Mentions::Nobody => None,
+        Mentions::Room => Some(wire::Mentions::Room),
+        Mentions::Users(users) => Some(wire::Mentions::Users(users)),
+    })
 }
 
 /// Looks up the hook for `token` and applies the rate limit. The request counts against the hook's sender or, if the

@@ -111,11 +111,34 @@ async fn a_url_that_is_wrong_replaced_or_deleted_costs_no_command() {
     node.post(&good, json!({"icon_emoji": ":tea:"}))
         .await
         .problem(400, "bad_request");
-    node.post(&good, json!({"text": "x".repeat(65_537)}))
-        .await
-        .problem(413, "too_large");
     assert!(node.replica.writes.lock().unwrap().is_empty());
     hello(&node, &good).await.expect(200);
+}
+
+#[tokio::test]
+async fn a_post_that_is_too_long_is_shortened() {
+    let node = Node::with_fixtures().await;
+    let path = create(&node, "alerts").await;
+    node.post(&path, json!({"text": "down ".repeat(20_000)}))
+        .await
+        .expect(200);
+    let messages = messages(&node).await;
+    assert!(messages[0]["text"].as_str().unwrap().ends_with(" down\n[shortened]"));
+}
+
+#[tokio::test]
+async fn a_post_mentions_only_whom_its_sender_may_mention() {
+    let node = Node::with_fixtures().await;
+    let path = create(&node, "alerts").await;
+    let alert = json!({"text": "<!channel> <@bob> <@ann> <@U0123> <@a b>"});
+    node.post(&path, alert.clone()).await.expect(200);
+    node.send("PUT", "/v1/rooms/den/members/ann", &[], r#"{"role":"moderator"}"#)
+        .await
+        .expect(200);
+    node.post(&path, alert).await.expect(200);
+    let messages = messages(&node).await;
+    assert_eq!(pluck(&messages, "/text"), ["@channel @bob @ann @U0123 <@a b>"; 2]);
+    assert_eq!(pluck(&messages, "/mentions"), [json!(["ann"]), json!("room")]);
 }
 
 #[tokio::test]

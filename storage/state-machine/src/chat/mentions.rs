@@ -6,6 +6,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::engine::apply::{Context, RoomAccess};
 use crate::engine::keys::{RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{Reader, ResolvedUser};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
@@ -60,6 +61,62 @@ impl Mentions {
             ));
         }
         users.iter().try_for_each(|name| names::check("mentions", name))
+    }
+}
+
+/// Reduces the wanted mentions to those that the caller may use in a room: the whole room if that is wanted and
+/// allowed, or else the users who are members.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AllowedMentions {
+    room: String,
+    whole_room: bool,
+    users: Vec<String>,
+}
+
+impl AllowedMentions {
+    pub fn new(room: String, whole_room: bool, users: Vec<String>) -> Self {
+        Self {
+            room,
+            whole_room,
+            users,
+        }
+    }
+}
+
+impl TypedQuery for AllowedMentions {
+    type Answer = Mentions;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Mentions, Stop> {
+        let found = read.require_room(who, &self.room)?;
+        read.check_room_access(who, &self.room, &found)?;
+        if self.whole_room
+            && RoomAccess::of(read, who, &self.room, &found)?
+                .check_mention_room()
+                .is_ok()
+        {
+            return Ok(Mentions::Room);
+        }
+        let mut members = Vec::new();
+        for name in self.users.iter().take(MENTIONS_MAX) {
+            if names::check("mentions", name).is_ok()
+                && let Some(user) = read.user_named(name)?
+                && read.member(found.room, user.id, &user.name)?.is_some()
+            {
+                members.push(user.name);
+            }
+        }
+        Ok(match members.is_empty() {
+            true => Mentions::Nobody,
+            false => Mentions::Users(members),
+        })
     }
 }
 

@@ -1,0 +1,67 @@
+//! Converts the markup in Slack's texts to plain text, and collects whom they mention.
+
+use quorate_state_machine::chat::mentions::MENTIONS_MAX;
+
+/// Whom a payload mentions. The names are not checked yet.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Mentioned {
+    pub(crate) whole_room: bool,
+    /// At most `MENTIONS_MAX` different names. Further names only appear in the text.
+    pub(crate) users: Vec<String>,
+}
+
+impl Mentioned {
+    /// Converts links, mentions and dates in angle brackets, and unescapes `<`, `>` and `&`. Other markup is kept.
+    pub(super) fn convert(&mut self, text: &str) -> String {
+        let mut parts = text.split('<');
+        let mut plain = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let converted = part
+                .split_once('>')
+                .and_then(|(inside, rest)| Some(self.bracket(inside)? + rest));
+            plain += &converted.unwrap_or_else(|| format!("<{part}"));
+        }
+        plain.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+    }
+
+    /// Returns the text for the contents of a pair of angle brackets. `None` if they are not markup.
+    fn bracket(&mut self, inside: &str) -> Option<String> {
+        let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
+        let label = Some(label).filter(|label| !label.is_empty());
+        let schemes = ["http://", "https://", "mailto:", "tel:"];
+        if schemes.iter().any(|scheme| target.starts_with(scheme)) {
+            return Some(link(label, target));
+        }
+        match target.split_at_checked(1)? {
+            (_, name) if name.is_empty() || name.contains(char::is_whitespace) => None,
+            // A label is the user's name in Slack, and the target is then an id that only Slack knows.
+            ("@", name) => Some(self.user(label.unwrap_or(name).trim_start_matches('@'))),
+            ("#", name) => Some(format!("#{}", label.unwrap_or(name))),
+            ("!", word @ ("channel" | "here" | "everyone")) => Some(self.everybody(word)),
+            // Dates and groups of users have their text in the label.
+            ("!", _) => label.map(str::to_owned),
+            _ => None,
+        }
+    }
+
+    /// Records a mention of a user, and returns its text.
+    pub(super) fn user(&mut self, name: &str) -> String {
+        if self.users.len() < MENTIONS_MAX && self.users.iter().all(|known| known != name) {
+            self.users.push(name.to_owned());
+        }
+        format!("@{name}")
+    }
+
+    /// Records a mention of the whole room, and returns its text.
+    pub(super) fn everybody(&mut self, word: &str) -> String {
+        self.whole_room = true;
+        format!("@{word}")
+    }
+}
+
+pub(super) fn link(label: Option<&str>, url: &str) -> String {
+    match label.filter(|label| *label != url) {
+        Some(label) => format!("{label} ({url})"),
+        None => url.to_owned(),
+    }
+}
