@@ -19,6 +19,11 @@ pub(crate) trait Format: Debug {
         Blanks::Lines
     }
 
+    /// Returns whether the line becomes no message. Unlike a line that `blanks` skips, it keeps its number.
+    fn skips(&self, _line: &TextLine) -> bool {
+        false
+    }
+
     /// Validates a line, numbered from 1, before any request is sent. The error text is printed after "line N".
     fn check(&mut self, number: u64, line: &TextLine) -> Result<(), String>;
 

@@ -1,4 +1,5 @@
-//! Imports IRC logs. Each line becomes a message whose `client_id` is derived from the file name and the line number.
+//! Imports IRC logs. Each line that is not blank becomes a message whose `client_id` is derived from the file name and
+//! the line number.
 
 use std::ops::ControlFlow;
 
@@ -32,6 +33,8 @@ pub(crate) struct IrcLog {
     understood: u64,
     /// The start of the first line that is not blank, for the error message.
     first: Option<String>,
+    /// The number of the first line that becomes a message.
+    first_number: Option<u64>,
     imported: ImportedLines,
     clock: Clock,
 }
@@ -55,6 +58,7 @@ impl IrcLog {
             hours: ClockKind::default(),
             understood: 0,
             first: None,
+            first_number: None,
             imported: ImportedLines::default(),
             clock: Clock::new(date.unwrap_or_default(), ClockKind::default()),
         }
@@ -102,7 +106,14 @@ fn read_raw(line: &str) -> IrcLine<'_> {
 }
 
 impl Format for IrcLog {
-    fn check(&mut self, _number: u64, line: &TextLine) -> Result<(), String> {
+    fn skips(&self, line: &TextLine) -> bool {
+        !self.raw && line.text.trim().is_empty()
+    }
+
+    fn check(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
+        if !self.skips(line) {
+            self.first_number.get_or_insert(number);
+        }
         let read = self.read(&line.text);
         if read.text.len() > TEXT_BYTES_MAX {
             let bytes = read.text.len();
@@ -150,8 +161,8 @@ impl Format for IrcLog {
         (!self.raw).then_some(self.understood)
     }
 
-    /// Continues until it finds the message for line 1, or the history ends. It cannot stop earlier, because others may
-    /// have written any number of messages since the last import.
+    /// Continues until it finds the message for the first line, or the history ends. It cannot stop earlier, because
+    /// others may have written any number of messages since the last import.
     fn scan_history(&mut self, page: &[Message]) -> ControlFlow<()> {
         for message in page.iter().rev() {
             let line = message.client_id.as_deref().and_then(|id| self.key.line(id));
@@ -159,7 +170,7 @@ impl Format for IrcLog {
                 self.imported.add(line, message);
             }
         }
-        if self.imported.has(1) {
+        if self.first_number.is_none_or(|first| self.imported.has(first)) {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(())

@@ -39,8 +39,9 @@ Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Each line beco
   anything else      a `system` message from root with the whole line, such as a join, a quit
                      or an unrecognised line
 The prefixes @ + % ~ & are removed from nicks. White space, control characters and slashes in a
-nick are encoded as %XX. Missing users are created, and so is the room (as a public room). A file
-with no recognisable IRC line is refused; use --raw to import any file line by line.
+nick are encoded as %XX. Missing users are created, and so is the room (as a public room). Blank
+lines are skipped, but keep their line number. A file with no recognisable IRC line is refused; use
+--raw to import any file line by line, with its blank lines.
 
 Times are read as UTC. The date comes from the log itself, from --date, or from the file name.
 A log with any hour of 00 or above 12 is taken to use a 24-hour clock. In such a log, a step back

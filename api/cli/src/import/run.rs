@@ -1,5 +1,5 @@
 //! Runs an import of any format: reads the files line by line, creates missing users, and sends the lines in batches.
-//! Batches are sent sequentially, so that line n (from 0) becomes seq n + 1 in an empty room.
+//! Batches are sent sequentially, so that the messages have the order of the lines.
 
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -37,6 +37,8 @@ pub(crate) struct Summary {
     understood: Option<u64>,
     /// The number of lines that this run sent. An earlier run imported the others.
     sent: u64,
+    /// The number of blank lines, which become no messages.
+    blank: u64,
     /// The names of the logs whose last line has no line ending yet. That line is left for the next run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     half_written: Vec<String>,
@@ -59,8 +61,12 @@ impl Summary {
             "{}: {} lines, {} sent in {seconds:.1} s ({rate} lines/s)",
             self.room, self.lines, self.sent
         );
-        if self.lines > self.sent {
-            text.push_str(&format!(", {} already imported", self.lines - self.sent));
+        let earlier = self.lines - self.sent - self.blank;
+        if earlier > 0 {
+            text.push_str(&format!(", {earlier} already imported"));
+        }
+        if self.blank > 0 {
+            text.push_str(&format!(", {} blank", self.blank));
         }
         if let Some(understood) = self.understood {
             text.push_str(&format!(", {understood} understood"));
@@ -233,8 +239,8 @@ struct Importer<'a> {
 /// The lines that are sent in one request.
 #[derive(Default)]
 struct Batch {
-    /// The line number of the batch's first message.
-    line: u64,
+    /// The line number of each message.
+    lines: Vec<u64>,
     messages: Vec<BatchPost>,
     bytes: usize,
 }
@@ -254,13 +260,17 @@ impl Importer<'_> {
             self.summary.replaced_bytes += line.replaced_bytes;
             let message = source.format.message(lines.number, &line);
             let mut message = message.map_err(|why| lines.error(&why))?;
+            if source.format.skips(&line) {
+                self.summary.blank += 1;
+                continue;
+            }
             if source.format.is_imported(lines.number) {
                 continue;
             }
             if let Some(root) = self.threads.root_of(lines.number) {
                 // If the first message of this line's thread is in the unsent batch, send the batch now to learn that
                 // message's seq.
-                if !batch.messages.is_empty() && root >= batch.line {
+                if batch.lines.contains(&root) {
                     self.send(source, std::mem::take(&mut batch))
                         .await
                         .map_err(|failure| self.with_resume_hint(failure))?;
@@ -274,9 +284,7 @@ impl Importer<'_> {
                     .map_err(|failure| self.with_resume_hint(failure))?;
                 progress.set_position(lines.number - 1);
             }
-            if batch.messages.is_empty() {
-                batch.line = lines.number;
-            }
+            batch.lines.push(lines.number);
             batch.bytes += bytes;
             batch.messages.push(message);
         }
@@ -304,7 +312,7 @@ impl Importer<'_> {
         let count = batch.messages.len() as u64;
         let key = source
             .format
-            .batch_key(self.room_id, batch.line, batch.line + count - 1);
+            .batch_key(self.room_id, batch.lines[0], batch.lines[batch.lines.len() - 1]);
         let sent = match key {
             Some(key) => {
                 self.client
@@ -315,8 +323,7 @@ impl Importer<'_> {
             None => self.client.post_batch(self.room, batch.messages).await?,
         };
         if !self.threads.is_empty() {
-            self.seqs
-                .extend((batch.line..).zip(&sent.seqs).map(|(line, seq)| (line, *seq)));
+            self.seqs.extend(batch.lines.into_iter().zip(sent.seqs));
         }
         self.summary.sent += count;
         self.summary.last_seq = Some(sent.last_seq);

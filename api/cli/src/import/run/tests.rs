@@ -204,7 +204,7 @@ async fn every_line_becomes_one_message_in_order() {
         .expect("an import");
     assert_eq!(
         (summary.lines, summary.sent, summary.replaced_bytes, summary.last_seq),
-        (6, 6, 4, Some(6))
+        (6, 5, 4, Some(5))
     );
     let state = store.state.lock().expect("no test panics while holding it");
     let messages: Vec<(&str, &str, &str, &str)> = state
@@ -224,17 +224,41 @@ async fn every_line_becomes_one_message_in_order() {
         [
             ("system", "root", "=== ann joined", "2004-11-15T00:00"),
             ("text", "ann", "hi ", "2004-11-15T12:59"),
-            ("system", "root", "", "2004-11-15T12:59"),
             ("action", "bob", "waves", "2004-11-15T13:00"),
             ("text", "root", "x\u{fffd}\u{fffd}y\u{fffd}", "2004-11-15T13:00"),
             ("text", "a%20b", "last", "2004-11-15T13:01"),
         ]
     );
-    assert_eq!(state.messages[5].client_id.as_deref(), Some("irc:2004-11-15_x.txt:6"));
+    assert_eq!(state.messages[4].client_id.as_deref(), Some("irc:2004-11-15_x.txt:6"));
     assert_eq!(
         state.users.iter().collect::<Vec<_>>(),
         ["a%20b", "ann", "bob"],
         "the import must not create a user named root"
+    );
+}
+
+#[tokio::test]
+async fn blank_lines_are_skipped_but_keep_their_number() {
+    let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
+    let bytes = b"\n[12:00] <ann> one\n \t\r\n[12:01] <bob> two\n\n[12:02] <ann> three\n";
+    let log = [file(&directory, "2004-11-15.txt", bytes)];
+    let threads = file(&directory, "threads.txt", b"3 5 -\n");
+    for (sent, words) in [(3, "lines/s), 3 blank"), (0, "3 already imported, 3 blank")] {
+        let mut sources = irc_sources(&log, None, None, false).expect("a log");
+        let summary = import(&testing::client(&store.url), "r", &mut sources, 10, Some(&threads)).await;
+        let summary = summary.expect("an import");
+        assert_eq!((summary.lines, summary.sent), (6, sent));
+        assert!(summary.text().contains(words), "{}", summary.text());
+    }
+    let state = store.state.lock().expect("no test panics while holding it");
+    let stored = state.messages.iter().map(|m| (m.client_id.as_deref(), m.thread));
+    assert_eq!(
+        stored.collect::<Vec<_>>(),
+        [
+            (Some("irc:2004-11-15.txt:2"), None),
+            (Some("irc:2004-11-15.txt:4"), None),
+            (Some("irc:2004-11-15.txt:6"), Some(2))
+        ]
     );
 }
 
