@@ -164,7 +164,7 @@ enum Command {
     Txn(txn::Txn),
     /// Export a room's messages as JSON lines
     Export(export::Export),
-    /// Import chat logs from other systems, or the output of `quorate export`, into a room
+    /// Import the export of another chat system, IRC logs, or the output of `quorate export`
     #[command(subcommand)]
     Import(import::Import),
     /// Back up a running cluster, and verify and restore backups

@@ -224,8 +224,8 @@ impl Format for IrcLog {
 /// Returns the error for a file that is not an IRC log, with advice based on its first line.
 fn not_a_log(first: &str) -> String {
     if first.starts_with('{') || first == "[" || first.starts_with("[{") {
-        return "is JSON and not an IRC log: `quorate import jsonl --help` says how to import exports of other \
-                systems"
+        return "is JSON and not an IRC log: use `quorate import jsonl`, or the command that `quorate import \
+                --help` lists for its system"
             .to_owned();
     }
     format!(

@@ -149,7 +149,7 @@ fn parse(line: &TextLine) -> Result<(InputLine, BatchMessage), String> {
     }
     let mut given: InputLine = serde_json::from_str(&line.text).map_err(|error| {
         // Exports from other systems have different fields, and are often one JSON value that spans many lines.
-        let hint = "--help explains how to convert exports from other systems";
+        let hint = "`quorate import --help` lists the commands for exports of other systems";
         format!("is not a valid message: {}; {hint}", without_line_number(&error))
     })?;
     if given.text.is_none() && given.redacted_at.is_none() {

@@ -1,6 +1,9 @@
-//! `quorate import …`: imports chat logs from other systems, and exports from Quorate. Each format has a module that
-//! converts lines to messages (`irc_log`, `jsonl`). `run` does the work that all formats share.
+//! `quorate import …`: imports chat logs and the exports of Quorate and other systems.
+//!
+//! Files of lines go into one room. Each format has a module that converts lines to messages (`irc_log`, `jsonl`), and
+//! `run` does the work that they share. `archive` imports exports with many rooms.
 
+mod archive;
 mod clock;
 mod encoding;
 mod format;
@@ -26,6 +29,7 @@ use quorate_client::Client;
 
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
+use archive::{Archive, System};
 use encoding::OptionalEncoding;
 use format::{Format, Source};
 use irc_log::IrcLog;
@@ -78,10 +82,7 @@ uploaded, list their ids in file_ids.
 The whole file is checked first. If a line is invalid, it is reported and nothing is imported. To
 resume an interrupted import, run the same command again.
 
-Slack, Discord, Mattermost, Matrix and Telegram have their own JSON export formats, which jq can
-convert. This converts a Slack channel; see docs/cli/import.md for the others:
-  jq -c '.[] | select(.type == \"message\") | {text, sent_at: (.ts | tonumber | floor | todate),
-    sender: (.user_profile.name // .user // .bot_id | gsub(\"[\\\\s/]\"; \"_\"))}' tea/*.json > tea.jsonl
+The exports of some other chat systems have commands of their own: see `quorate import --help`.
 
 Examples:
   quorate import jsonl lobby.jsonl --room lobby
@@ -89,6 +90,9 @@ Examples:
 
 #[derive(Debug, Subcommand)]
 pub enum Import {
+    /// Import the export of a Slack workspace
+    #[command(after_help = archive::HELP)]
+    Slack(Archive),
     /// Import the logs of an IRC channel
     #[command(after_help = IRC_HELP)]
     Irc {
@@ -136,6 +140,7 @@ pub enum Import {
 impl Import {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (mut sources, room, batch_lines, threads) = match self {
+            Import::Slack(archive) => return archive.import(System::Slack, &client, output).await,
             Import::Irc {
                 files,
                 room,

@@ -18,7 +18,7 @@ use crate::terminal::exit::Failure;
 use crate::terminal::progress::{Progress, rate};
 
 /// The maximum size of a batch's JSON. It stays safely below the API's limit of 4 MiB.
-const BATCH_BYTES_MAX: usize = 3 << 20;
+pub(super) const BATCH_BYTES_MAX: usize = 3 << 20;
 /// The number of users created concurrently: enough to share the Raft log's fsyncs, but few enough not to crowd out
 /// other clients.
 const USERS_AT_ONCE: usize = 64;

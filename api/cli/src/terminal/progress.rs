@@ -56,6 +56,14 @@ impl Progress {
         }
     }
 
+    /// Hides the bar while `print` writes to standard error.
+    pub(crate) fn suspend(&self, print: impl FnOnce()) {
+        match &self.shown {
+            Renderer::Bar(bar) => bar.suspend(print),
+            Renderer::Lines { .. } => print(),
+        }
+    }
+
     pub fn set_position(&mut self, position: u64) {
         let rate = rate(position - self.start, self.began.elapsed());
         match &mut self.shown {

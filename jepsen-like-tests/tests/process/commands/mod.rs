@@ -1,5 +1,6 @@
 //! Tests the commands of `quorate` against a real cluster.
 
+mod archives;
 mod bench;
 mod command_line;
 mod doctor;

@@ -1,0 +1,120 @@
+//! Imports the export of a whole chat system in two steps. First a module of `read` converts the export to the types of
+//! `model`, so a damaged export is refused before anything is sent. Then `write` sends what the cluster does not have.
+
+mod files;
+mod json;
+mod model;
+mod read;
+mod report;
+mod text;
+mod write;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use encoding_rs::Encoding;
+use quorate_client::Client;
+use quorate_client::wire::UserRole;
+
+use super::encoding;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+use files::Files;
+use model::{Access, Export};
+use read::Input;
+pub(super) use read::System;
+use report::Report;
+
+pub(super) const HELP: &str = "\
+Imports people, channels, direct messages, threads, reactions, pins, mentions, and the files that the
+export contains. Nothing is downloaded. Private channels stay private. Only root and admins can import.
+
+The whole export is read before anything is sent. Its messages wait in a temporary file in TMPDIR.
+Standard error gets a line for each thing that is left out or changed, and standard output the totals.
+
+You can repeat the command after an interruption, or with a newer export. It sends only what is new,
+and applies later edits.
+
+The new users have no password; see `quorate user reset-password`. A person or a channel whose name
+is taken gets a number after the name. Use --dry-run first to see these.";
+
+#[derive(Debug, Args)]
+#[non_exhaustive]
+pub struct Archive {
+    /// The export: a zip, a folder, or a single file of messages
+    #[arg(value_name = "EXPORT")]
+    path: PathBuf,
+    /// Show what would be imported and left out, and write nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Treat an existing user as the person of the same name in the export. That user gets access to the person's
+    /// private messages
+    #[arg(long)]
+    merge_users: bool,
+    /// Make this channel a public room although the export does not show that it was public. Repeat the option for
+    /// more channels, or give '*' for all such channels
+    #[arg(long, value_name = "CHANNEL")]
+    public: Vec<String>,
+    /// A name for the installation that wrote the export. Exports with different names share no people and no rooms
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+    /// The character encoding of the JSON files, such as windows-1252 [default: UTF-8, or as given by a byte order
+    /// mark]
+    #[arg(long, value_name = "NAME", value_parser = encoding::parse)]
+    encoding: Option<&'static Encoding>,
+}
+
+impl Archive {
+    pub(super) async fn import(self, system: System, client: &Client, output: &Output) -> Result<(), Failure> {
+        let unreadable = |error| Failure::Usage(format!("failed to read {}: {error:#}", self.path.display()));
+        let mut files = Files::list(&self.path).map_err(unreadable)?;
+        let me = client.me().await?;
+        if me.role != UserRole::Admin {
+            let why = "only root and admins can import, because an import writes in the names of others";
+            return Err(Failure::Detected(403, "forbidden", why.to_owned()));
+        }
+        let report = Report::new(output);
+        let mut export = Export::new().map_err(Failure::Local)?;
+        let mut input = Input {
+            files: &mut files,
+            encoding: self.encoding,
+            report: &report,
+        };
+        system.read(&mut input, &mut export).map_err(unreadable)?;
+        export.finish().map_err(Failure::Local)?;
+        self.make_public(&mut export)?;
+
+        let job = write::Job {
+            client,
+            caller: me,
+            system: system.name(),
+            options: &self,
+            export: &export,
+            report: &report,
+        };
+        match Box::pin(job.run(&mut files)).await {
+            Ok(()) => report.print(self.dry_run),
+            Err(failure) if self.dry_run => Err(failure),
+            Err(failure) => Err(failure.with_hint("run the same import again to resume".to_owned())),
+        }
+    }
+
+    /// Applies `--public`. It never affects a channel that the export marks as private.
+    fn make_public(&self, export: &mut Export) -> Result<(), Failure> {
+        for name in &self.public {
+            let mut is_found = name == "*";
+            for channel in &mut export.channels {
+                let may_be_public = matches!(channel.access, Access::Unknown | Access::Public);
+                if may_be_public && (name == "*" || *name == channel.name) {
+                    (channel.access, is_found) = (Access::Public, true);
+                }
+            }
+            if !is_found {
+                return Err(Failure::Usage(format!(
+                    "--public: the export has no channel {name:?}, or marks it as private"
+                )));
+            }
+        }
+        Ok(())
+    }
+}

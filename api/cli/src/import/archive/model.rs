@@ -1,0 +1,189 @@
+//! The content of an export, in terms that do not depend on the system that wrote it. People and channels are in
+//! memory. Messages are in a temporary file, because an export may be larger than memory.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::os::unix::fs::FileExt;
+
+use anyhow::{Context, Result};
+use serde::{Deserialize, Serialize};
+
+use super::text::Text;
+
+const SPOOL_FAILED: &str = "failed to use a temporary file; set TMPDIR to a folder with enough space";
+
+/// An index into [`Export::people`].
+pub(super) type PersonId = usize;
+
+/// A person or a bot. A text that the export does not give is empty.
+#[derive(Debug, Default)]
+pub(super) struct Person {
+    /// The id in the other system. It is the same in every export.
+    pub(super) id: String,
+    /// The text from which the user's name is derived.
+    pub(super) name: String,
+    pub(super) display_name: String,
+    pub(super) email: String,
+    pub(super) is_guest: bool,
+}
+
+/// Who could read a channel in the other system.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Access {
+    Public,
+    Private,
+    /// A conversation of a fixed set of people. It becomes a direct room if they are two, and otherwise a group.
+    Direct,
+    /// The export does not show that everybody could read the channel. It is private unless `--public` names it.
+    #[default]
+    Unknown,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Channel {
+    /// The id in the other system. It is the same in every export.
+    pub(super) id: String,
+    /// The text from which the room's name is derived.
+    pub(super) name: String,
+    pub(super) title: String,
+    pub(super) topic: String,
+    pub(super) access: Access,
+    pub(super) members: BTreeSet<PersonId>,
+    /// The members who become owners of the room.
+    pub(super) owners: BTreeSet<PersonId>,
+    pub(super) messages: Vec<Position>,
+}
+
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Kind {
+    #[default]
+    Text,
+    Action,
+    System,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Message {
+    /// An id that is unique in the channel, and the same in every export.
+    pub(super) id: String,
+    pub(super) sender: PersonId,
+    /// `None` if the export gives no time that can be read.
+    pub(super) sent_ms: Option<i64>,
+    pub(super) edited_ms: Option<i64>,
+    pub(super) kind: Kind,
+    pub(super) text: Text,
+    /// The id of the thread's first message, if this message is a reply in a thread.
+    pub(super) thread: Option<String>,
+    pub(super) reply_to: Option<String>,
+    pub(super) files: Vec<Attachment>,
+    /// Each reaction's key, and who reacted.
+    pub(super) reactions: Vec<(String, PersonId)>,
+    pub(super) is_pinned: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Attachment {
+    pub(super) name: String,
+    /// The path from the top of the export, as the export gives it. It is not checked, and may be empty.
+    pub(super) path: String,
+}
+
+/// The place of a message in the temporary file. Positions sort by time, and then in the order of reading.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Position {
+    order_ms: i64,
+    offset: u64,
+    bytes: usize,
+}
+
+#[derive(Debug)]
+pub(super) struct Export {
+    pub(super) people: Vec<Person>,
+    pub(super) channels: Vec<Channel>,
+    person_ids: HashMap<String, PersonId>,
+    channel_ids: HashMap<String, usize>,
+    spool: BufWriter<File>,
+    spool_bytes: u64,
+}
+
+impl Export {
+    pub(super) fn new() -> Result<Self> {
+        Ok(Self {
+            people: Vec::new(),
+            channels: Vec::new(),
+            person_ids: HashMap::new(),
+            channel_ids: HashMap::new(),
+            spool: BufWriter::new(tempfile::tempfile().context(SPOOL_FAILED)?),
+            spool_bytes: 0,
+        })
+    }
+
+    /// Finds or adds the person with this id. The first name that is not empty stays.
+    pub(super) fn person(&mut self, id: &str, name: &str, display_name: &str) -> PersonId {
+        let index = self.find_person(id).unwrap_or_else(|| {
+            self.person_ids.insert(id.to_owned(), self.people.len());
+            self.people.push(Person {
+                id: id.to_owned(),
+                ..Person::default()
+            });
+            self.people.len() - 1
+        });
+        let person = &mut self.people[index];
+        for (field, value) in [(&mut person.name, name), (&mut person.display_name, display_name)] {
+            if field.is_empty() {
+                value.trim().clone_into(field);
+            }
+        }
+        index
+    }
+
+    pub(super) fn find_person(&self, id: &str) -> Option<PersonId> {
+        self.person_ids.get(id).copied()
+    }
+
+    /// Finds or adds the channel with this id.
+    pub(super) fn channel(&mut self, id: &str) -> &mut Channel {
+        let index = *self.channel_ids.entry(id.to_owned()).or_insert(self.channels.len());
+        if index == self.channels.len() {
+            self.channels.push(Channel {
+                id: id.to_owned(),
+                ..Channel::default()
+            });
+        }
+        &mut self.channels[index]
+    }
+
+    /// Returns the name of the channel with this id, or an empty text.
+    pub(super) fn channel_name(&self, id: &str) -> &str {
+        self.channel_ids.get(id).map_or("", |index| &self.channels[*index].name)
+    }
+
+    /// Writes a message to the temporary file. It is sorted as if it was not sent before `earliest_ms`.
+    pub(super) fn store(&mut self, message: &Message, earliest_ms: Option<i64>) -> Result<Position> {
+        let bytes = serde_json::to_vec(message).expect("a message is plain JSON");
+        self.spool.write_all(&bytes).context(SPOOL_FAILED)?;
+        let position = Position {
+            order_ms: message.sent_ms.max(earliest_ms).unwrap_or_default(),
+            offset: self.spool_bytes,
+            bytes: bytes.len(),
+        };
+        self.spool_bytes += bytes.len() as u64;
+        Ok(position)
+    }
+
+    /// Sorts the messages of each channel, and prepares for `load`.
+    pub(super) fn finish(&mut self) -> Result<()> {
+        for channel in &mut self.channels {
+            channel.messages.sort_unstable();
+        }
+        self.spool.flush().context(SPOOL_FAILED)
+    }
+
+    pub(super) fn load(&self, position: Position) -> Result<Message> {
+        let mut bytes = vec![0; position.bytes];
+        let read = self.spool.get_ref().read_exact_at(&mut bytes, position.offset);
+        read.context(SPOOL_FAILED)?;
+        serde_json::from_slice(&bytes).context(SPOOL_FAILED)
+    }
+}

@@ -1,0 +1,194 @@
+//! Reads an export of Slack. It has lists of users and of channels, and a folder for each channel with a file for each
+//! day. The export of an organisation has such lists and folders for each workspace.
+
+use std::collections::HashMap;
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+use unicode_normalization::UnicodeNormalization;
+
+use super::{Input, slack_text};
+use crate::import::archive::files::split;
+use crate::import::archive::json::Fields;
+use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId};
+use crate::import::archive::report::{Report, What};
+use crate::import::archive::text::{first, reaction_key};
+use crate::import::timestamp::iso_date;
+
+/// The role of a file in the export.
+#[derive(Clone, Copy, PartialEq)]
+enum Part {
+    Users,
+    Channels(Access),
+    Day,
+}
+
+pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
+    let paths = input.select(|path| part(path).is_some());
+    ensure!(
+        paths.iter().any(|path| matches!(part(path), Some(Part::Channels(_)))),
+        "it has no channels.json: name the zip from Slack, or the whole folder that it unpacks to"
+    );
+    for path in paths.iter().filter(|path| part(path) == Some(Part::Users)) {
+        input.read(path, &["/*"], &mut |_, user| {
+            add_user(export, &user);
+            Ok(())
+        })?;
+    }
+    let mut folders = HashMap::new();
+    for path in &paths {
+        if let Some(Part::Channels(access)) = part(path) {
+            input.read(path, &["/*"], &mut |_, listed| {
+                let id = add_channel(export, &listed, access);
+                for folder in [listed["name"].text(), &id] {
+                    folders.insert(format!("{}{}/", split(path).0, folder.nfc()), id.clone());
+                }
+                Ok(())
+            })?;
+        }
+    }
+    let uploads = input.files.all();
+    let uploads = uploads.filter_map(|(path, _)| Some((upload_id(path)?.to_owned(), path.to_owned())));
+    let (uploads, report) = (uploads.collect(), input.report);
+    for path in paths.iter().filter(|path| part(path) == Some(Part::Day)) {
+        let folder = split(path).0;
+        let name = split(folder.trim_end_matches('/')).1;
+        let listed = folders.get(folder);
+        input.read(path, &["/*"], &mut |_, value| {
+            let subject = format!("message {} in {name}", value["ts"].text());
+            if matches!(value["subtype"].text(), "message_changed" | "message_deleted") {
+                report.leave_out(What::Messages, 1, subject, "it only logs an edit or a deletion");
+                return Ok(());
+            }
+            let message = convert(export, &value, &uploads, (report, &subject));
+            let position = export.store(&message, None)?;
+            let channel = export.channel(listed.map_or(name, String::as_str));
+            channel.messages.push(position);
+            if listed.is_none() {
+                (channel.name, channel.access) = (name.to_owned(), Access::Private);
+                channel.members.insert(message.sender);
+            }
+            Ok(())
+        })?;
+    }
+    Ok(())
+}
+
+fn part(path: &str) -> Option<Part> {
+    let (folder, name) = split(path);
+    match name.strip_suffix(".json").filter(|_| upload_id(path).is_none())? {
+        "users" | "org_users" => Some(Part::Users),
+        "channels" => Some(Part::Channels(Access::Public)),
+        "groups" => Some(Part::Channels(Access::Private)),
+        "dms" | "mpims" => Some(Part::Channels(Access::Direct)),
+        day => iso_date(day).filter(|_| !folder.is_empty()).map(|_| Part::Day),
+    }
+}
+
+/// Returns Slack's id of the file at `path`, if that is `__uploads/ID/NAME` or `CHANNEL/attachments/ID-NAME`.
+fn upload_id(path: &str) -> Option<&str> {
+    let mut parts = path.rsplit('/');
+    match (parts.next()?, parts.next()?, parts.next()?) {
+        (_, id, "__uploads") => Some(id),
+        (name, "attachments", _) if name.starts_with('F') => Some(name.split_once('-')?.0),
+        _ => None,
+    }
+}
+
+fn add_user(export: &mut Export, user: &Value) {
+    let profile = &user["profile"];
+    let names = [&profile["real_name"], &user["real_name"], &profile["display_name"]];
+    let index = export.person(user["id"].text(), user["name"].text(), first(&names.map(Fields::text)));
+    let person = &mut export.people[index];
+    person.email = profile["email"].text().to_owned();
+    person.is_guest = user["is_restricted"] == true || user["is_ultra_restricted"] == true;
+}
+
+/// Adds a channel from one of the lists, and returns its id.
+fn add_channel(export: &mut Export, listed: &Value, access: Access) -> String {
+    let id = first(&[listed["id"].text(), listed["name"].text()]);
+    let members = listed["members"].list().iter();
+    let members: Vec<PersonId> = members.map(|id| export.person(id.text(), "", "")).collect();
+    let creator = export.find_person(listed["creator"].text());
+    let channel = export.channel(id);
+    channel.name = first(&[listed["name"].text(), id]).to_owned();
+    channel.topic = first(&[listed["topic"]["value"].text(), listed["purpose"]["value"].text()]).to_owned();
+    channel.access = match access {
+        Access::Public if listed["is_private"] == true => Access::Private,
+        access => access,
+    };
+    channel
+        .owners
+        .extend(creator.filter(|creator| members.contains(creator)));
+    channel.members.extend(members);
+    id.to_owned()
+}
+
+fn convert(
+    export: &mut Export,
+    value: &Value,
+    uploads: &HashMap<String, String>,
+    (report, subject): (&Report<'_>, &str),
+) -> Message {
+    let id = value["ts"].id().unwrap_or_default();
+    let subtype = value["subtype"].text();
+    let is_notice = ["channel_", "group_", "app_", "reminder_"]
+        .iter()
+        .any(|start| subtype.starts_with(start))
+        || ["bot_add", "bot_remove", "pinned_item", "unpinned_item", "tombstone"].contains(&subtype);
+    // Until 2018, a message had one `file`. A comment on a file repeats it.
+    let old_file = Some(&value["file"]).filter(|file| file.is_object() && subtype == "file_share");
+    let files = value["files"].list().iter().chain(old_file).map(|file| Attachment {
+        name: first(&[&file["name"], &file["title"], &file["id"]].map(Fields::text)).to_owned(),
+        path: uploads.get(file["id"].text()).cloned().unwrap_or_default(),
+    });
+    let (sender, mut reactions) = (sender(export, value), Vec::new());
+    for reaction in value["reactions"].list() {
+        let (key, users) = (reaction_key(reaction["name"].text()), reaction["users"].list());
+        report.unnamed_reactions(reaction["count"].as_u64(), users.len(), &key, subject);
+        reactions.extend(
+            users
+                .iter()
+                .map(|user| (key.clone(), export.person(user.text(), "", ""))),
+        );
+    }
+    Message {
+        sender,
+        sent_ms: time_ms(&value["ts"]),
+        edited_ms: time_ms(&value["edited"]["ts"]),
+        kind: match subtype {
+            "me_message" => Kind::Action,
+            _ if is_notice => Kind::System,
+            _ => Kind::Text,
+        },
+        text: slack_text::convert(export, value),
+        thread: value["thread_ts"].id().filter(|thread| *thread != id),
+        reply_to: None,
+        files: files.collect(),
+        reactions,
+        is_pinned: !value["pinned_to"].list().is_empty(),
+        id,
+    }
+}
+
+fn sender(export: &mut Export, value: &Value) -> PersonId {
+    let user = first(&[value["user"].text(), value["comment"]["user"].text()]);
+    let bot = first(&[value["username"].text(), value["bot_profile"]["name"].text()]);
+    if user.is_empty() {
+        // One integration can post under several names.
+        let id = format!("{}:{}", value["bot_id"].text(), value["username"].text());
+        return export.person(&id, first(&[bot, value["bot_id"].text(), "unknown"]), bot);
+    }
+    // Slackbot and the people of other workspaces are not in the list of users.
+    let profile = &value["user_profile"];
+    let built_in = if user == "USLACKBOT" { "slackbot" } else { "" };
+    let name = first(&[built_in, profile["name"].text(), bot]);
+    export.person(user, name, profile["real_name"].text())
+}
+
+/// Converts a time such as `1741082400.000100`, which is in seconds.
+fn time_ms(ts: &Value) -> Option<i64> {
+    let ts = ts.id()?;
+    let (seconds, fraction) = ts.split_once('.').unwrap_or((&ts, ""));
+    format!("{seconds}{fraction:0<3.3}").parse().ok()
+}

@@ -1,0 +1,86 @@
+//! The messages that imports have written to a room. It holds no texts, and only one room's history is in memory.
+
+use std::collections::{HashMap, HashSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use jiff::Timestamp;
+use quorate_client::wire::ReactedMessage;
+use quorate_client::{Client, Error, Level, PageFrom};
+use quorate_state_machine::limits::LIMIT_MAX;
+
+/// The attribute of a message that holds the time of its last edit before it was imported.
+pub(super) const EDITED_AT: &str = "edited_at";
+
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct Stored {
+    /// The seq, or 0 while the message waits in a batch.
+    pub(super) seq: u64,
+    /// The seq of the thread's first message, or 0 if the message is not a reply in a thread.
+    pub(super) thread: u64,
+    pub(super) sent_ms: i64,
+    /// The time in `EDITED_AT`, or 0.
+    pub(super) edited_ms: i64,
+    pub(super) has_reactions: bool,
+    pub(super) files: u8,
+    pub(super) is_redacted: bool,
+    /// Whether this run has met the message in the export.
+    pub(super) is_seen: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct History {
+    /// The messages, by the [`key`] of their id in the export.
+    pub(super) messages: HashMap<u64, Stored>,
+    pub(super) pins: HashSet<u64>,
+    /// The time of the oldest remaining message, if the room's retention has removed earlier ones.
+    pub(super) removed_through_ms: Option<i64>,
+}
+
+impl History {
+    /// Reads the room's history, and keeps the messages whose `client_id` starts with `prefix`.
+    pub(super) async fn read(client: &Client, room: &str, prefix: &str) -> Result<Self, Error> {
+        let mut history = Self::default();
+        let (mut from, mut oldest_ms) = (PageFrom::Newest, i64::MAX);
+        loop {
+            let page = client
+                .history_with_reactions(room, &from, LIMIT_MAX, Level::Linearizable)
+                .await?;
+            for ReactedMessage { message, reactions } in page.messages.iter().rev() {
+                oldest_ms = time_ms(&message.sent_at);
+                let Some(id) = message.client_id.as_deref().and_then(|id| id.strip_prefix(prefix)) else {
+                    continue;
+                };
+                let edited_at = message.attributes.as_ref().and_then(|all| all.get(EDITED_AT)?.as_str());
+                let stored = Stored {
+                    seq: message.seq,
+                    thread: message.thread.unwrap_or_default(),
+                    sent_ms: oldest_ms,
+                    edited_ms: edited_at.map_or(0, time_ms),
+                    has_reactions: !reactions.is_empty(),
+                    files: message.files.len() as u8,
+                    is_redacted: message.text.is_none(),
+                    is_seen: false,
+                };
+                history.messages.insert(key(id), stored);
+            }
+            if !page.more_before {
+                break;
+            }
+            from = PageFrom::Before(page.first_seq);
+        }
+        history.removed_through_ms = (client.room(room).await?.first_seq > 1).then_some(oldest_ms);
+        let pins = client.pins(room).await?.pins;
+        history.pins = pins.into_iter().map(|pin| pin.message.seq).collect();
+        Ok(history)
+    }
+}
+
+pub(super) fn key(id: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    id.hash(&mut hasher);
+    hasher.finish()
+}
+
+fn time_ms(time: &str) -> i64 {
+    time.parse().map_or(0, Timestamp::as_millisecond)
+}

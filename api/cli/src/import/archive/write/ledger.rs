@@ -1,0 +1,112 @@
+//! The records in which an import notes the users, rooms and members that it has made.
+//!
+//! Only admins and services can write records. Names and attributes would not do, because any user can choose them,
+//! and would then be added to another person's private rooms. The keys are hashes and a user's record holds only an id,
+//! so that no name outlasts the erasure of a user.
+
+use std::collections::{HashMap, HashSet};
+
+use quorate_client::wire::{PutRecord, Record, Txn, TxnMethod, TxnOperation, WriteIf, record_path};
+use quorate_client::{Client, Error};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use crate::pagination;
+
+pub(super) const USER: &str = "user:";
+pub(super) const ROOM: &str = "room:";
+
+/// The user or room that an import has made of a person or channel.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Link {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) name: Option<String>,
+    /// `None` if the import was interrupted after it had created the user or room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) id: Option<u64>,
+}
+
+pub(super) struct Ledger<'a> {
+    client: &'a Client,
+    collection: String,
+}
+
+/// Returns the key of the record for the person or channel with this id in the export.
+pub(super) fn key(kind: &str, id: &str) -> String {
+    let hash = Sha256::digest(id);
+    let hash = u128::from_be_bytes(hash[..16].try_into().expect("a digest has 32 bytes"));
+    format!("{kind}{hash:032x}")
+}
+
+impl<'a> Ledger<'a> {
+    pub(super) fn new(client: &'a Client, system: &str, source: Option<&str>) -> Self {
+        let collection = match source {
+            Some(source) => format!("import-{system}-{source}"),
+            None => format!("import-{system}"),
+        };
+        Self { client, collection }
+    }
+
+    /// Returns the links of one kind by their keys.
+    pub(super) async fn links(&self, kind: &str) -> Result<HashMap<String, Link>, Error> {
+        let records = self.list(kind).await?.into_iter();
+        let links = records.filter_map(|record| Some((record.key, serde_json::from_value(record.value).ok()?)));
+        Ok(links.collect())
+    }
+
+    /// Runs `operations`, the first of which creates a user or room, and notes its name in the same transaction.
+    /// Returns its id.
+    pub(super) async fn create(&self, key: &str, name: &str, mut operations: Vec<TxnOperation>) -> Result<u64, Error> {
+        let (path, body) = (record_path(&self.collection, key)?, json!({"value": {"name": name}}));
+        operations.push(TxnOperation::new(TxnMethod::Put, path, Some(body)));
+        let txn = Txn {
+            then: operations,
+            ..Txn::default()
+        };
+        let outcome = self.client.txn(&txn).await?;
+        let id = outcome
+            .results
+            .first()
+            .and_then(|made| made.body.as_ref()?["id"].as_u64());
+        id.ok_or_else(|| Error::BadResponse {
+            detail: format!("the answer has no id for {name}"),
+            write: true,
+        })
+    }
+
+    pub(super) async fn link(&self, key: &str, name: Option<&str>, id: u64) -> Result<(), Error> {
+        let (name, id) = (name.map(str::to_owned), Some(id));
+        self.put(key, json!(Link { name, id })).await
+    }
+
+    /// Returns the ids of the users whom an import has added to the room.
+    pub(super) async fn members(&self, room: u64) -> Result<HashSet<u64>, Error> {
+        let records = self.list(&format!("members:{room}:")).await?.into_iter();
+        let lists = records.filter_map(|record| serde_json::from_value::<Vec<u64>>(record.value).ok());
+        Ok(lists.flatten().collect())
+    }
+
+    pub(super) async fn add_members(&self, room: u64, users: &[u64]) -> Result<(), Error> {
+        match users.first() {
+            Some(first) => self.put(&format!("members:{room}:{first}"), json!(users)).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn list(&self, prefix: &str) -> Result<Vec<Record>, Error> {
+        pagination::all(None, async |limit, cursor| {
+            let page = self
+                .client
+                .records(&self.collection, Some(prefix), limit, cursor.as_deref());
+            page.await.map(|page| (page.records, page.next_cursor))
+        })
+        .await
+    }
+
+    async fn put(&self, key: &str, value: Value) -> Result<(), Error> {
+        let record = PutRecord { value, ttl_ms: None };
+        let put = self.client.put_record(&self.collection, key, &record, WriteIf::Always);
+        put.await.map(drop)
+    }
+}

@@ -1,0 +1,346 @@
+//! Sends the messages of a channel that its room does not have, and applies later edits to the others.
+
+use std::collections::{HashMap, HashSet};
+
+use jiff::Timestamp;
+use quorate_client::wire::{Attributes, BatchMessage, BatchPost, Mentions, RoomKind};
+use quorate_client::{Error, Level};
+use quorate_state_machine::chat::mentions::MENTIONS_MAX;
+use quorate_state_machine::fields;
+use quorate_state_machine::limits::TEXT_BYTES_MAX;
+
+use super::history::{EDITED_AT, History, Stored, key};
+use super::people::{ERASED, Users};
+use super::reactions::{self, Additions};
+use super::rooms::Target;
+use super::sessions::Sessions;
+use super::{Job, or_refusal, uploads};
+use crate::import::archive::files::Files;
+use crate::import::archive::model::{Attachment, Channel, Kind, Message};
+use crate::import::archive::report::What;
+use crate::import::archive::text::join;
+use crate::import::run::BATCH_BYTES_MAX;
+use crate::pagination;
+use crate::terminal::exit::Failure;
+
+/// The number of messages that wait to be sent, and of those that wait for their reactions.
+const BATCH_MESSAGES: usize = 200;
+/// The offsets of all time zones are multiples of this.
+const ZONE_STEP_MS: i64 = 15 * 60 * 1000;
+
+pub(super) struct RoomWriter<'a> {
+    job: &'a Job<'a>,
+    users: &'a Users,
+    room: &'a Target,
+    channel: &'a Channel,
+    files: &'a mut Files,
+    sessions: &'a mut Sessions,
+    /// The start of each `client_id`.
+    prefix: String,
+    history: History,
+    /// For each thread whose first message is missing, the key of the reply that takes its place.
+    stand_ins: HashMap<u64, u64>,
+    /// The keys of the first messages of the threads that were counted.
+    threads: HashSet<u64>,
+    /// The messages that wait to be sent, with their keys.
+    batch: Vec<(u64, BatchPost)>,
+    batch_bytes: usize,
+    /// The reactions and pins that wait to be added, with the keys of their messages.
+    additions: Vec<(u64, Additions)>,
+}
+
+impl<'a> RoomWriter<'a> {
+    pub(super) async fn write(
+        job: &'a Job<'a>,
+        users: &'a Users,
+        room: &'a Target,
+        channel: &'a Channel,
+        files: &'a mut Files,
+        sessions: &'a mut Sessions,
+    ) -> Result<(), Failure> {
+        let prefix = format!("{}:", job.system);
+        let mut writer = Self {
+            history: match room.id {
+                Some(_) => History::read(job.client, &room.name, &prefix).await?,
+                None => History::default(),
+            },
+            job,
+            users,
+            room,
+            channel,
+            files,
+            sessions,
+            prefix,
+            stand_ins: HashMap::new(),
+            threads: HashSet::new(),
+            batch: Vec::new(),
+            batch_bytes: 0,
+            additions: Vec::new(),
+        };
+        for position in &channel.messages {
+            writer.add(job.export.load(*position).map_err(Failure::Local)?).await?;
+            if writer.additions.len() >= BATCH_MESSAGES {
+                writer.finish_batch().await?;
+            }
+            job.report.advance(1);
+        }
+        Ok(writer.finish_batch().await?)
+    }
+
+    async fn add(&mut self, message: Message) -> Result<(), Failure> {
+        let report = self.job.report;
+        let subject = format!("message {} in {}", message.id, self.channel.name);
+        let stored = self.history.messages.get(&key(&message.id)).copied();
+        if let Some(reason) = self.reason_to_leave_out(&message, stored) {
+            report.leave_out(What::Messages, 1, subject, reason);
+            return Ok(());
+        }
+        let thread = self.thread_of(&message, stored.is_some(), &subject);
+        let stored = match stored {
+            Some(stored) if stored.is_redacted => stored,
+            Some(stored) => self.update(&message, stored, &subject).await.map(|()| stored)?,
+            None => self.queue(&message, thread, &subject).await?,
+        };
+        match stored.seq {
+            0 => report.add_new(What::Messages, 1),
+            _ => report.add_existing(What::Messages, 1),
+        }
+        let seen = Stored {
+            is_seen: true,
+            ..stored
+        };
+        self.history.messages.insert(key(&message.id), seen);
+        if !stored.is_redacted {
+            self.queue_additions(message, stored, subject);
+        }
+        Ok(())
+    }
+
+    fn reason_to_leave_out(&self, message: &Message, stored: Option<Stored>) -> Option<&'static str> {
+        let Some(sent_ms) = message.sent_ms.filter(|time| format_time(*time).is_some()) else {
+            return Some("it has no valid time");
+        };
+        Some(match stored {
+            _ if self.users.get(message.sender).is_none() => ERASED,
+            // An older export may give the same time in another zone.
+            Some(stored) if (stored.sent_ms - sent_ms) % ZONE_STEP_MS != 0 => "another message has the same id",
+            Some(stored) if stored.is_seen => "the export has it twice",
+            Some(_) => return None,
+            None if message.id.is_empty() || fields::client_id(&self.client_id(message)).is_err() => {
+                "it has no valid id"
+            }
+            None if Some(sent_ms) <= self.history.removed_through_ms => {
+                "it is older than what the room's retention keeps"
+            }
+            None if message.files.is_empty() && message.text.render(|_| "").trim().is_empty() => {
+                "it has no text and no file"
+            }
+            None => return None,
+        })
+    }
+
+    fn client_id(&self, message: &Message) -> String {
+        format!("{}{}", self.prefix, message.id)
+    }
+
+    /// Returns the key of the first message of the thread that `message` replies in, and counts the thread.
+    fn thread_of(&mut self, message: &Message, is_stored: bool, subject: &str) -> Option<u64> {
+        let (report, own) = (self.job.report, key(&message.id));
+        let mut root = key(message.thread.as_ref()?);
+        if !self.history.messages.contains_key(&root) {
+            root = *self.stand_ins.entry(root).or_insert(own);
+        }
+        if root == own {
+            report.changed(&format!(
+                "{subject} starts its thread, because the first message is missing"
+            ));
+        }
+        match (self.threads.insert(root), is_stored) {
+            (true, true) => report.add_existing(What::Threads, 1),
+            (true, false) => report.add_new(What::Threads, 1),
+            (false, _) => {}
+        }
+        (root != own).then_some(root)
+    }
+
+    /// Adds a new message to the batch.
+    async fn queue(&mut self, message: &Message, thread: Option<u64>, subject: &str) -> Result<Stored, Failure> {
+        let (present, mut missing) = uploads::partition(self.job, self.files, &message.files, subject);
+        let edited_at = message.edited_ms.and_then(format_time);
+        let mut files = Vec::new();
+        for attachment in present {
+            match uploads::upload(self.job, self.files, attachment, subject).await? {
+                Some(id) => files.push(id),
+                None => missing.push(attachment),
+            }
+        }
+        self.job.report.add_new(What::Edits, usize::from(edited_at.is_some()));
+        let mut post = BatchPost::from(BatchMessage {
+            text: self.text(message, &missing, subject),
+            client_id: Some(self.client_id(message)),
+            kind: match message.kind {
+                Kind::Text => None,
+                Kind::Action => Some("action".to_owned()),
+                Kind::System => Some("system".to_owned()),
+            },
+            reply_to: self
+                .sent(message.reply_to.as_deref().map(key))
+                .await?
+                .map(|replied| replied.seq),
+            attributes: edited_at.map(|time| Attributes::from_iter([(EDITED_AT.to_owned(), time.into())])),
+            sender: Some(self.users.name(message.sender).to_owned()),
+            sent_at: message.sent_ms.and_then(format_time),
+        });
+        // Threads do not nest.
+        post.thread = self
+            .sent(thread)
+            .await?
+            .map(|root| if root.thread == 0 { root.seq } else { root.thread });
+        let mut seen = HashSet::new();
+        let mentioned = message.text.mentions().filter(|person| seen.insert(*person));
+        let names = mentioned.filter_map(|person| Some(self.users.get(person)?.name.clone()));
+        let names: Vec<String> = names.take(MENTIONS_MAX).collect();
+        post.mentions = (!names.is_empty()).then_some(Mentions::Users(names));
+        post.files = files;
+
+        let bytes = serde_json::to_string(&post).expect("a message is plain JSON").len() + 1;
+        if self.batch.len() >= BATCH_MESSAGES || self.batch_bytes + bytes > BATCH_BYTES_MAX {
+            self.send_batch().await?;
+        }
+        let stored = Stored {
+            thread: post.thread.unwrap_or_default(),
+            sent_ms: message.sent_ms.unwrap_or_default(),
+            ..Stored::default()
+        };
+        self.batch.push((key(&message.id), post));
+        self.batch_bytes += bytes;
+        Ok(stored)
+    }
+
+    /// Returns the text to store, with a line for each missing file.
+    fn text(&self, message: &Message, missing: &[&Attachment], subject: &str) -> String {
+        let mut lines = vec![message.text.render(|person| self.users.name(person))];
+        lines.extend(missing.iter().map(|file| format!("[file: {}]", file.name)));
+        let mut text = join(&lines, "\n").trim_start_matches('\n').to_owned();
+        if text.len() > TEXT_BYTES_MAX {
+            let bytes = text.len();
+            self.job
+                .report
+                .changed(&format!("{subject} is cut from {bytes} to {TEXT_BYTES_MAX} bytes"));
+            text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX - '…'.len_utf8()));
+            text.push('…');
+        }
+        text
+    }
+
+    /// Returns the message with this key, if the room has it. Sends the batch first if the message waits there.
+    async fn sent(&mut self, key: Option<u64>) -> Result<Option<Stored>, Error> {
+        let find = |history: &History| history.messages.get(&key?).copied();
+        if find(&self.history).is_some_and(|stored| stored.seq == 0) {
+            self.send_batch().await?;
+        }
+        Ok(find(&self.history))
+    }
+
+    /// Edits a stored message if the export has a later text that the message never had. An edit that was made in this
+    /// cluster therefore survives a repeated import.
+    async fn update(&self, message: &Message, stored: Stored, subject: &str) -> Result<(), Error> {
+        let Job { client, report, .. } = self.job;
+        let (present, mut missing) = uploads::partition(self.job, self.files, &message.files, subject);
+        let (attached, unattached) = present.split_at(present.len().min(stored.files.into()));
+        report.add_existing(What::Files, attached.len());
+        for file in unattached {
+            let subject = format!("file {} of {subject}", file.name);
+            report.leave_out(What::Files, 1, subject, "its message was imported without it");
+        }
+        if message.edited_ms.is_none_or(|edited| edited <= stored.edited_ms) {
+            report.add_existing(What::Edits, usize::from(message.edited_ms.is_some()));
+            return Ok(());
+        }
+        missing.extend(unattached);
+        let (room, text) = (&self.room.name, self.text(message, &missing, subject));
+        let earlier = pagination::all(None, async |limit, cursor| {
+            let page = client.revisions(room, stored.seq, limit, cursor.as_deref()).await?;
+            Ok((page.revisions, page.next_cursor))
+        });
+        let current = client.message(room, stored.seq, Level::Linearizable).await?;
+        if current.text.as_ref() == Some(&text) || earlier.await?.iter().any(|revision| revision.text == text) {
+            report.add_existing(What::Edits, 1);
+            return Ok(());
+        }
+        let edited = match self.job.options.dry_run {
+            true => Ok(()),
+            false => client.edit(room, stored.seq, &text).await.map(drop),
+        };
+        match or_refusal(edited)? {
+            Ok(()) => report.add_new(What::Edits, 1),
+            Err(why) => report.refused(What::Edits, 1, format!("the edit of {subject}"), &why),
+        }
+        Ok(())
+    }
+
+    fn queue_additions(&mut self, message: Message, stored: Stored, subject: String) {
+        let report = self.job.report;
+        let (mut reactions, mut seen) = (message.reactions, HashSet::new());
+        reactions.retain(|reaction| seen.insert(reaction.clone()));
+        reactions.retain(|(key, person)| {
+            let reason = match self.users.get(*person) {
+                None => ERASED,
+                Some(account) if self.room.kind == RoomKind::Public && !account.is_guest => return true,
+                Some(_) if self.channel.members.contains(person) => return true,
+                Some(_) => "the user is not a member of the room",
+            };
+            let subject = format!("reaction {key} of {} to {subject}", self.users.name(*person));
+            report.leave_out(What::Reactions, 1, subject, reason);
+            false
+        });
+        let is_pinned = self.history.pins.contains(&stored.seq);
+        report.add_existing(What::Pins, usize::from(message.is_pinned && is_pinned));
+        let additions = Additions {
+            seq: 0,
+            subject,
+            reactions,
+            has_reactions: stored.has_reactions,
+            pin: message.is_pinned && !is_pinned,
+        };
+        if additions.pin || !additions.reactions.is_empty() {
+            self.additions.push((key(&message.id), additions));
+        }
+    }
+
+    async fn send_batch(&mut self) -> Result<(), Error> {
+        let (keys, posts): (Vec<u64>, Vec<BatchPost>) = self.batch.drain(..).unzip();
+        self.batch_bytes = 0;
+        let seqs = match self.job.options.dry_run || posts.is_empty() {
+            true => vec![u64::MAX; posts.len()],
+            false => self.job.client.post_batch(&self.room.name, posts).await?.seqs,
+        };
+        for (key, seq) in keys.into_iter().zip(seqs) {
+            self.history.messages.entry(key).or_default().seq = seq;
+        }
+        Ok(())
+    }
+
+    /// Sends the waiting messages, and then adds the waiting reactions and pins.
+    async fn finish_batch(&mut self) -> Result<(), Error> {
+        self.send_batch().await?;
+        let additions = self.additions.drain(..).map(|(key, additions)| Additions {
+            seq: self.history.messages[&key].seq,
+            ..additions
+        });
+        reactions::add(
+            self.job,
+            self.users,
+            &self.room.name,
+            additions.collect(),
+            self.sessions,
+        )
+        .await
+    }
+}
+
+/// Returns the time as the API takes it, or `None` if it is before 1970 or too late.
+fn format_time(time_ms: i64) -> Option<String> {
+    let time = Timestamp::from_millisecond(time_ms).ok().filter(|_| time_ms >= 0)?;
+    Some(format!("{time:.3}"))
+}

@@ -1,0 +1,175 @@
+//! Finds or creates a user for each person of an export.
+
+use std::collections::{HashMap, HashSet};
+
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate_client::Error;
+use quorate_client::wire::{NewUser, TxnMethod, TxnOperation, User};
+use quorate_state_machine::accounts::erasure::ERASED_NAME;
+use quorate_state_machine::fields;
+use quorate_state_machine::limits::{DISPLAY_NAME_BYTES_MAX, USER_LOOKUP_MAX};
+use quorate_state_machine::names::ROOT;
+use serde_json::json;
+
+use super::ledger::{self, Ledger, USER};
+use super::names::{Names, label, name_for};
+use super::{Job, concurrently, found};
+use crate::import::archive::model::{Person, PersonId};
+use crate::import::archive::report::What;
+use crate::import::archive::text::first;
+
+pub(super) const ERASED: &str = "an admin has erased the user";
+
+#[derive(Debug, Clone)]
+pub(super) struct Account {
+    pub(super) name: String,
+    /// The user's id, or 0 if a dry run has not created the user.
+    pub(super) id: u64,
+    pub(super) is_guest: bool,
+}
+
+impl From<&User> for Account {
+    fn from(user: &User) -> Self {
+        Self {
+            name: user.user.clone(),
+            id: user.id,
+            is_guest: user.guest,
+        }
+    }
+}
+
+/// The account of each person, or `None` for a person whose user was erased.
+pub(super) struct Users(Vec<Option<Account>>);
+
+/// What the import must do for a person.
+enum Step {
+    Nothing(Option<Account>),
+    Link(Account),
+    Create(String),
+}
+
+impl Users {
+    pub(super) async fn import(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Self, Error> {
+        let people = &job.export.people;
+        job.report.begin("looking up people", people.len() as u64, "people");
+        let steps = plan(job, ledger).await?;
+        job.report.begin("creating users", people.len() as u64, "people");
+        let accounts = concurrently(people.iter().zip(steps), async |(person, step)| {
+            let key = ledger::key(USER, &person.id);
+            job.report.advance(1);
+            let account = match step {
+                Step::Nothing(account) => return Ok(account),
+                Step::Link(account) => account,
+                Step::Create(name) => Account {
+                    id: match job.options.dry_run {
+                        true => 0,
+                        false => ledger.create(&key, &name, creation(person, &name)).await?,
+                    },
+                    name,
+                    is_guest: person.is_guest,
+                },
+            };
+            if !job.options.dry_run {
+                ledger.link(&key, None, account.id).await?;
+            }
+            Ok(Some(account))
+        });
+        accounts.await.map(Self)
+    }
+
+    pub(super) fn get(&self, person: PersonId) -> Option<&Account> {
+        self.0[person].as_ref()
+    }
+
+    pub(super) fn name(&self, person: PersonId) -> &str {
+        self.get(person).map_or(ERASED_NAME, |account| &account.name)
+    }
+}
+
+async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
+    let Job { client, report, .. } = job;
+    let links = ledger.links(USER).await?;
+    let ids: Vec<u64> = links.values().filter_map(|link| link.id).collect();
+    let (mut linked, mut names) = (HashMap::new(), Names::default());
+    for ids in ids.chunks(USER_LOOKUP_MAX) {
+        for user in client.find_users(&[], ids).await? {
+            names.reserve(&user.user);
+            linked.insert(user.id, Account::from(&user));
+        }
+    }
+    names.reserve(ROOT);
+    names.reserve(ERASED_NAME);
+    let wanted = job
+        .export
+        .people
+        .iter()
+        .map(|person| name_for(first(&[&person.name, &person.id])));
+    let wanted: Vec<String> = wanted.collect();
+    let mut seen = HashSet::new();
+    let namesakes: HashSet<&String> = wanted.iter().filter(|name| !seen.insert(*name)).collect();
+    let unfinished: HashSet<&String> = links.values().filter_map(|link| link.name.as_ref()).collect();
+
+    let mut steps = Vec::new();
+    for (person, wanted) in job.export.people.iter().zip(&wanted) {
+        report.advance(1);
+        let link = links.get(&ledger::key(USER, &person.id));
+        if let Some(id) = link.and_then(|link| link.id) {
+            if let Some(account) = linked.get(&id) {
+                report.add_existing(What::People, 1);
+                steps.push(Step::Nothing(Some(account.clone())));
+                continue;
+            }
+            if found(client.erasure(id).await)?
+                .flatten()
+                .is_some_and(|erasure| !erasure.unmatched)
+            {
+                report.leave_out(What::People, 1, format!("person {}", person.id), ERASED);
+                steps.push(Step::Nothing(None));
+                continue;
+            }
+        }
+        let may_merge = job.options.merge_users && !namesakes.contains(wanted) && !unfinished.contains(wanted);
+        if let Some(name) = link.and_then(|link| link.name.as_ref()).or(may_merge.then_some(wanted))
+            && name != ROOT
+            && let Some(user) = found(client.user(name).await)?
+            && !linked.contains_key(&user.id)
+        {
+            report.add_existing(What::People, 1);
+            linked.insert(user.id, Account::from(&user));
+            steps.push(Step::Link(Account::from(&user)));
+            continue;
+        }
+        let exists = async |name: &str| Ok(found(client.user(name).await)?.is_some());
+        let name = names.choose(wanted, exists).await?;
+        if name != *wanted {
+            let why = match (namesakes.contains(wanted), job.options.merge_users) {
+                (true, _) => "several people of the export have that name",
+                (false, true) => "that name is taken",
+                (false, false) => "that name is taken (see --merge-users)",
+            };
+            report.changed(&format!(
+                "person {} becomes user {name} instead of {wanted}: {why}",
+                person.id
+            ));
+        }
+        report.add_new(What::People, 1);
+        steps.push(Step::Create(name));
+    }
+    Ok(steps)
+}
+
+/// Returns the operations that create the user for a person.
+fn creation(person: &Person, name: &str) -> Vec<TxnOperation> {
+    let user = NewUser {
+        user: name.to_owned(),
+        display_name: label(&person.display_name, DISPLAY_NAME_BYTES_MAX),
+        email: Some(person.email.clone()).filter(|email| fields::email(email).is_ok()),
+        ..NewUser::default()
+    };
+    let mut operations = vec![TxnOperation::new(TxnMethod::Post, "/v1/users", Some(json!(user)))];
+    if person.is_guest {
+        let path = format!("/v1/users/{}", utf8_percent_encode(name, NON_ALPHANUMERIC));
+        operations.push(TxnOperation::new(TxnMethod::Patch, path, Some(json!({"guest": true}))));
+    }
+    operations
+}

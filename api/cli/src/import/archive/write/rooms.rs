@@ -1,0 +1,248 @@
+//! Finds or creates the room for each channel of an export, and adds its members.
+
+use std::collections::{HashMap, HashSet};
+
+use quorate_client::Error;
+use quorate_client::wire::{Attributes, NewRoom, Role, Room, RoomKind, TxnMethod, TxnOperation};
+use quorate_state_machine::limits::TITLE_BYTES_MAX;
+use serde_json::json;
+
+use super::ledger::{self, Ledger, Link, ROOM};
+use super::names::{Names, label, name_for};
+use super::people::{Account, Users};
+use super::sessions::Sessions;
+use super::{Job, concurrently, found, or_refusal};
+use crate::import::archive::model::{Access, Channel};
+use crate::import::archive::report::What;
+use crate::import::archive::text::{first, join};
+
+/// The length to which a topic is cut. It keeps a room's attributes within their limit.
+const TOPIC_BYTES_MAX: usize = 4096;
+/// The number of members that one record notes. It keeps the record within its limit.
+const MEMBERS_AT_ONCE: usize = 1000;
+
+/// The room that gets a channel's messages.
+pub(super) struct Target {
+    pub(super) name: String,
+    pub(super) kind: RoomKind,
+    /// The room's id, or `None` if a dry run has not created the room.
+    pub(super) id: Option<u64>,
+}
+
+impl From<Room> for Target {
+    fn from(room: Room) -> Self {
+        Self {
+            name: room.room,
+            kind: room.kind,
+            id: Some(room.id),
+        }
+    }
+}
+
+pub(super) struct Rooms<'a> {
+    job: &'a Job<'a>,
+    ledger: &'a Ledger<'a>,
+    users: &'a Users,
+    links: HashMap<String, Link>,
+    names: Names,
+}
+
+impl<'a> Rooms<'a> {
+    pub(super) async fn load(job: &'a Job<'a>, ledger: &'a Ledger<'a>, users: &'a Users) -> Result<Self, Error> {
+        Ok(Self {
+            job,
+            ledger,
+            users,
+            links: ledger.links(ROOM).await?,
+            names: Names::default(),
+        })
+    }
+
+    /// Returns the channel's room, or `None` if the channel is left out.
+    pub(super) async fn import(&mut self, channel: &Channel, sessions: &mut Sessions) -> Result<Option<Target>, Error> {
+        let Job { client, report, .. } = self.job;
+        let key = ledger::key(ROOM, &channel.id);
+        let link = self.links.remove(&key).unwrap_or_default();
+        let earlier = match &link.name {
+            Some(name) => found(client.room(name).await)?.filter(|room| link.id.is_none_or(|id| id == room.id)),
+            None => None,
+        };
+        let is_finished = earlier.is_some() && link.id.is_some();
+        let count = channel.messages.len();
+        let (subject, messages) = (
+            format!("channel {}", channel.name),
+            format!("the {count} messages of {}", channel.name),
+        );
+        let members: Vec<&Account> = channel
+            .members
+            .iter()
+            .filter_map(|person| self.users.get(*person))
+            .collect();
+        let room = match earlier {
+            Some(room) if room.kind == RoomKind::Public && channel.access == Access::Private => {
+                let reason = "the channel has become private, but its room is public";
+                report.leave_out(What::Rooms, 1, subject, reason);
+                report.leave_out(What::Messages, count, messages, reason);
+                return Ok(None);
+            }
+            Some(room) => {
+                report.add_existing(What::Rooms, 1);
+                Target::from(room)
+            }
+            None if channel.access == Access::Direct && count == 0 => {
+                report.leave_out(What::Rooms, 1, subject, "it is a direct conversation without messages");
+                return Ok(None);
+            }
+            None => {
+                let made = match members[..] {
+                    [one, other] if channel.access == Access::Direct => {
+                        self.open_direct([one, other], sessions).await?
+                    }
+                    _ => Ok(self.create(channel, &key).await?),
+                };
+                let Ok(room) = made.inspect_err(|why| {
+                    report.refused(What::Rooms, 1, subject, why);
+                    report.refused(What::Messages, count, messages, why);
+                }) else {
+                    return Ok(None);
+                };
+                report.add_new(What::Rooms, 1);
+                room
+            }
+        };
+        if room.kind != RoomKind::Direct {
+            self.add_members(channel, &room).await?;
+        }
+        if let Some(id) = room.id.filter(|_| !is_finished && !self.job.options.dry_run) {
+            self.leave(channel, &room, &members).await?;
+            self.ledger.link(&key, Some(&room.name), id).await?;
+        }
+        Ok(Some(room))
+    }
+
+    /// Opens the direct room of two users. They may already have one.
+    async fn open_direct(
+        &self,
+        mut pair: [&Account; 2],
+        sessions: &mut Sessions,
+    ) -> Result<Result<Target, String>, Error> {
+        // A guest may not find the other user.
+        pair.sort_by_key(|account| account.is_guest);
+        let [one, other] = pair.map(|account| &account.name);
+        if self.job.options.dry_run {
+            return Ok(Ok(Target {
+                name: format!("the direct room of {one} and {other}"),
+                kind: RoomKind::Direct,
+                id: None,
+            }));
+        }
+        or_refusal(async { sessions.of(one).await?.direct(other).await.map(Target::from) }.await)
+    }
+
+    async fn create(&mut self, channel: &Channel, key: &str) -> Result<Target, Error> {
+        let Job { client, report, .. } = self.job;
+        let (wanted, title) = if channel.access == Access::Direct {
+            // Outsiders can find out that a name is taken, so the name must not tell who talks to whom.
+            let names: Vec<&str> = channel.members.iter().map(|person| self.users.name(*person)).collect();
+            (format!("chat-{:08x}", rand::random::<u32>()), join(&names, ", "))
+        } else {
+            (name_for(first(&[&channel.name, &channel.id])), channel.title.clone())
+        };
+        let exists = async |name: &str| Ok(found(client.room(name).await)?.is_some());
+        let name = self.names.choose(&wanted, exists).await?;
+        if name != wanted {
+            report.changed(&format!(
+                "channel {} becomes room {name}: the name {wanted} is taken",
+                channel.name
+            ));
+        }
+        if channel.access == Access::Unknown {
+            report.changed(&format!(
+                "channel {} becomes a private group: the export does not show that it was open to all (see --public)",
+                channel.name
+            ));
+        }
+        let topic = label(&channel.topic, TOPIC_BYTES_MAX);
+        let room = NewRoom {
+            room: name.clone(),
+            kind: if channel.access == Access::Public {
+                RoomKind::Public
+            } else {
+                RoomKind::Group
+            },
+            title: label(&title, TITLE_BYTES_MAX),
+            members: Vec::new(),
+            attributes: topic.map(|topic| Attributes::from_iter([("topic".to_owned(), topic.into())])),
+        };
+        let creation = TxnOperation::new(TxnMethod::Post, "/v1/rooms", Some(json!(room)));
+        let id = match self.job.options.dry_run {
+            true => None,
+            false => Some(self.ledger.create(key, &name, vec![creation]).await?),
+        };
+        Ok(Target {
+            name,
+            kind: room.kind,
+            id,
+        })
+    }
+
+    /// Adds each member only once, so that a repeated import does not bring back those who have left or were removed.
+    async fn add_members(&self, channel: &Channel, room: &Target) -> Result<(), Error> {
+        let Job { client, report, .. } = self.job;
+        let added = match room.id {
+            Some(id) => self.ledger.members(id).await?,
+            None => HashSet::new(),
+        };
+        let members = channel
+            .members
+            .iter()
+            .filter_map(|person| Some((person, self.users.get(*person)?)));
+        let (old, new): (Vec<_>, Vec<_>) = members.partition(|(_, account)| added.contains(&account.id));
+        report.add_existing(What::Members, old.len());
+        let Some(id) = room.id.filter(|_| !self.job.options.dry_run) else {
+            report.add_new(What::Members, new.len());
+            return Ok(());
+        };
+        for some in new.chunks(MEMBERS_AT_ONCE) {
+            let ids = concurrently(some, async |(person, account)| {
+                let role = (channel.owners.contains(person) && !account.is_guest).then_some(Role::Owner);
+                let added = or_refusal(client.put_member(&room.name, &account.name, role).await)?;
+                match &added {
+                    Ok(_) => report.add_new(What::Members, 1),
+                    Err(why) => report.refused(
+                        What::Members,
+                        1,
+                        format!("member {} of {}", account.name, room.name),
+                        why,
+                    ),
+                }
+                Ok(added.ok().map(|_| account.id))
+            });
+            let ids: Vec<u64> = ids.await?.into_iter().flatten().collect();
+            self.ledger.add_members(id, &ids).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the importing admin from a group that the admin was not in. The creator of a room is its owner, and the
+    /// last owner cannot leave, so another member may have to become an owner first.
+    async fn leave(&self, channel: &Channel, room: &Target, members: &[&Account]) -> Result<(), Error> {
+        let Job { client, caller, .. } = self.job;
+        if caller.id == 0 || room.kind != RoomKind::Group || members.iter().any(|member| member.id == caller.id) {
+            return Ok(());
+        }
+        let owners = channel.owners.iter().filter_map(|person| self.users.get(*person));
+        let left = async {
+            if let Some(owner) = owners.chain(members.iter().copied()).find(|member| !member.is_guest) {
+                client.put_member(&room.name, &owner.name, Some(Role::Owner)).await?;
+            }
+            found(client.remove_member(&room.name, &caller.user).await)
+        };
+        if let Err(why) = or_refusal(left.await)? {
+            self.job
+                .report
+                .changed(&format!("{} stays a member of {}: {why}", caller.user, room.name));
+        }
+        Ok(())
+    }
+}
