@@ -93,6 +93,9 @@ pub enum Import {
     /// Import the export of a Slack workspace
     #[command(after_help = archive::HELP)]
     Slack(Archive),
+    /// Import a Mattermost server from the export that `mmctl export` writes
+    #[command(after_help = archive::HELP)]
+    Mattermost(Archive),
     /// Import the logs of an IRC channel
     #[command(after_help = IRC_HELP)]
     Irc {
@@ -141,6 +144,7 @@ impl Import {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (mut sources, room, batch_lines, threads) = match self {
             Import::Slack(archive) => return archive.import(System::Slack, &client, output).await,
+            Import::Mattermost(archive) => return archive.import(System::Mattermost, &client, output).await,
             Import::Irc {
                 files,
                 room,

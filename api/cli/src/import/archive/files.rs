@@ -99,6 +99,11 @@ impl Files {
         self.entries.iter().map(|(path, (_, bytes))| (path.as_str(), *bytes))
     }
 
+    /// Returns whether the export was given as one file that is not a zip.
+    pub(super) fn is_single(&self) -> bool {
+        self.is_single
+    }
+
     /// Returns the size of the file at `path`, or the reason why it cannot be read.
     pub(super) fn find(&self, path: &str) -> Result<u64, &'static str> {
         let normal = normalize(path).ok_or("its path leads outside the export")?;

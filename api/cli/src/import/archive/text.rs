@@ -29,6 +29,23 @@ impl Text {
         self.0.push(Span::Mention(person));
     }
 
+    /// Appends `text`. At each `@` or `<` that starts a word, `mention_at` gets the rest of the text. It returns the
+    /// length of the mention that starts there, and the person.
+    pub(super) fn push_with_mentions(&mut self, text: &str, mention_at: impl Fn(&str) -> Option<(usize, PersonId)>) {
+        let mut end = 0;
+        for (at, _) in text.match_indices(['@', '<']) {
+            if at >= end
+                && (text[at..].starts_with('<') || !text[..at].ends_with(|c: char| c.is_ascii_alphanumeric()))
+                && let Some((bytes, person)) = mention_at(&text[at..])
+            {
+                self.push(&text[end..at]);
+                self.mention(person);
+                end = at + bytes;
+            }
+        }
+        self.push(&text[end..]);
+    }
+
     pub(super) fn mentions(&self) -> impl Iterator<Item = PersonId> {
         self.0.iter().filter_map(|span| match span {
             Span::Plain(_) => None,

@@ -1,5 +1,6 @@
 //! The readers, which convert the files of one system to an [`Export`]. They send no requests.
 
+mod mattermost;
 mod slack;
 mod slack_text;
 
@@ -15,6 +16,7 @@ use crate::import::encoding::OptionalEncoding;
 #[derive(Debug)]
 pub(in crate::import) enum System {
     Slack,
+    Mattermost,
 }
 
 impl System {
@@ -22,12 +24,14 @@ impl System {
     pub(super) fn name(&self) -> &'static str {
         match self {
             System::Slack => "slack",
+            System::Mattermost => "mattermost",
         }
     }
 
     pub(super) fn read(&self, input: &mut Input<'_>, export: &mut Export) -> Result<()> {
         match self {
             System::Slack => slack::read(input, export),
+            System::Mattermost => mattermost::read(input, export),
         }
     }
 }
