@@ -96,6 +96,9 @@ pub enum Import {
     /// Import a Mattermost server from the export that `mmctl export` writes
     #[command(after_help = archive::HELP)]
     Mattermost(Archive),
+    /// Import Discord channels from the JSON that DiscordChatExporter writes
+    #[command(after_help = archive::HELP)]
+    Discord(Archive),
     /// Import the logs of an IRC channel
     #[command(after_help = IRC_HELP)]
     Irc {
@@ -145,6 +148,7 @@ impl Import {
         let (mut sources, room, batch_lines, threads) = match self {
             Import::Slack(archive) => return archive.import(System::Slack, &client, output).await,
             Import::Mattermost(archive) => return archive.import(System::Mattermost, &client, output).await,
+            Import::Discord(archive) => return archive.import(System::Discord, &client, output).await,
             Import::Irc {
                 files,
                 room,

@@ -1,5 +1,6 @@
 //! Imports the exports of other chat systems into a node with accounts, and compares all rooms with a transcript.
 
+mod discord;
 mod mattermost;
 mod slack;
 

@@ -1,5 +1,6 @@
 //! The readers, which convert the files of one system to an [`Export`]. They send no requests.
 
+mod discord;
 mod mattermost;
 mod slack;
 mod slack_text;
@@ -17,6 +18,7 @@ use crate::import::encoding::OptionalEncoding;
 pub(in crate::import) enum System {
     Slack,
     Mattermost,
+    Discord,
 }
 
 impl System {
@@ -25,6 +27,7 @@ impl System {
         match self {
             System::Slack => "slack",
             System::Mattermost => "mattermost",
+            System::Discord => "discord",
         }
     }
 
@@ -32,6 +35,7 @@ impl System {
         match self {
             System::Slack => slack::read(input, export),
             System::Mattermost => mattermost::read(input, export),
+            System::Discord => discord::read(input, export),
         }
     }
 }

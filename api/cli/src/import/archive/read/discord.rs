@@ -1,0 +1,202 @@
+//! Reads the JSON that DiscordChatExporter writes. Each file has one channel or thread, or a part of one. The files say
+//! neither who may read a channel nor who its members are.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use anyhow::{Result, ensure};
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::Input;
+use crate::import::archive::files::split;
+use crate::import::archive::json::Fields;
+use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId};
+use crate::import::archive::report::{Report, What};
+use crate::import::archive::text::{Text, first, join};
+
+pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
+    // The exporter saves attached files, which may be JSON too, in folders whose names end with `_Files`.
+    let paths = input.select(|path| input.files.is_single() || path.ends_with(".json") && !path.contains("_Files/"));
+    let report = input.report;
+    for path in &paths {
+        let mut header = Value::Null;
+        let read = input.read(path, &["/channel", "/messages/*"], &mut |field, value| {
+            if field == "/channel" {
+                add_channel(export, &value);
+                header = value;
+                return Ok(());
+            }
+            ensure!(header.is_object(), "it names no channel before its messages");
+            add_message(export, report, (&header, split(path).0), &value)
+        });
+        match read {
+            Err(error) if header.is_object() || paths.len() == 1 => return Err(error),
+            Err(error) => report.changed(&format!("skipped a file that names no channel: {error:#}")),
+            Ok(()) if header.is_object() => {}
+            Ok(()) => report.changed(&format!("skipped a file that names no channel: {path}")),
+        }
+    }
+    ensure!(
+        !export.channels.is_empty(),
+        "it has no channel in the JSON format of DiscordChatExporter"
+    );
+    Ok(())
+}
+
+/// Returns the id of the channel whose room gets the file's messages. A private thread gets a room of its own.
+fn room_of(header: &Value) -> &str {
+    match &*header["type"].id().unwrap_or_default() {
+        "GuildPublicThread" | "11" | "GuildNewsThread" | "10" => {
+            first(&[header["categoryId"].text(), header["id"].text()])
+        }
+        _ => header["id"].text(),
+    }
+}
+
+fn add_channel(export: &mut Export, header: &Value) {
+    let channel = export.channel(room_of(header));
+    if channel.id != header["id"].text() {
+        // The category of a thread is its channel.
+        channel.name = header["category"].text().to_owned();
+        return;
+    }
+    channel.name = header["name"].text().to_owned();
+    channel.topic = header["topic"].text().to_owned();
+    channel.access = match &*header["type"].id().unwrap_or_default() {
+        "DirectTextChat" | "1" => Access::Direct,
+        "DirectGroupTextChat" | "3" | "GuildPrivateThread" | "12" => Access::Private,
+        _ => Access::Unknown,
+    };
+}
+
+fn add_message(
+    export: &mut Export,
+    report: &Report<'_>,
+    (header, folder): (&Value, &str),
+    value: &Value,
+) -> Result<()> {
+    let id = value["id"].id().unwrap_or_default();
+    let subject = format!("message {id} in {}", header["name"].text());
+    let kind = value["type"].id().unwrap_or_default();
+    if kind == "21" || kind == "ThreadStarterMessage" {
+        report.leave_out(
+            What::Messages,
+            1,
+            subject,
+            "it only points to the first message of a thread",
+        );
+        return Ok(());
+    }
+    let sender = person(export, &value["author"]);
+    let (mut members, mut reactions) = (BTreeSet::from([sender]), Vec::new());
+    for reaction in value["reactions"].list() {
+        let (emoji, users) = (&reaction["emoji"], reaction["users"].list());
+        let key = match emoji["id"].id() {
+            Some(_) => format!(":{}:", emoji["name"].text()),
+            None => emoji["name"].text().to_owned(),
+        };
+        report.unnamed_reactions(reaction["count"].as_u64(), users.len(), &key, &subject);
+        reactions.extend(users.iter().map(|user| (key.clone(), person(export, user))));
+    }
+    members.extend(reactions.iter().map(|(_, person)| *person));
+
+    // A thread has the id of its first message. In a forum that message is in the thread's own file.
+    let thread = header["id"].id().filter(|thread| thread != room_of(header));
+    let is_first = thread.as_ref() == Some(&id);
+    let mut lines = Vec::from_iter(is_first.then(|| header["name"].text().to_owned()));
+    let mut files = Vec::new();
+    for part in [value, &value["forwardedMessage"]] {
+        add_content(&mut lines, part);
+        files.extend(part["attachments"].list().iter().map(|file| Attachment {
+            name: file["fileName"].text().to_owned(),
+            path: match file["url"].text() {
+                url if url.contains("://") => String::new(),
+                path => format!("{folder}{path}"),
+            },
+        }));
+    }
+    // The exporter gives a number for the kinds that it has no name for. 20 and 23 are the answers to commands.
+    let is_text = ["", "Default", "0", "Reply", "19", "20", "23"].contains(&&*kind) || kind.ends_with("Command");
+    if !is_text && value["content"].text().is_empty() {
+        lines.insert(0, format!("[event: {kind}]"));
+    }
+    let time_ms = |time: &Value| time.text().parse().ok().map(Timestamp::as_millisecond);
+    let message = Message {
+        id,
+        sender,
+        sent_ms: time_ms(&value["timestamp"]),
+        edited_ms: time_ms(&value["timestampEdited"]),
+        kind: if is_text { Kind::Text } else { Kind::System },
+        text: with_mentions(export, &join(&lines, "\n"), value["mentions"].list()),
+        thread: thread.filter(|_| !is_first),
+        reply_to: value["reference"]["messageId"]
+            .id()
+            .filter(|_| value["forwardedMessage"].is_null()),
+        files,
+        reactions,
+        is_pinned: value["isPinned"] == true,
+    };
+    let position = export.store(&message, None)?;
+    let channel = export.channel(room_of(header));
+    channel.messages.push(position);
+    channel.members.extend(members);
+    Ok(())
+}
+
+fn person(export: &mut Export, user: &Value) -> PersonId {
+    let (mut id, name) = (user["id"].id().unwrap_or_default(), user["name"].text());
+    // A web hook can post under several names. Unlike other bots, it has no discriminator.
+    if user["isBot"] == true && user["discriminator"] == "0000" {
+        id = format!("{id}:{name}");
+    }
+    export.person(&id, name, first(&[user["nickname"].text(), name]))
+}
+
+/// Adds the text, embeds and stickers of a message.
+fn add_content(lines: &mut Vec<String>, message: &Value) {
+    let content = message["content"].text();
+    lines.push(content.to_owned());
+    for embed in message["embeds"].list() {
+        // Discord adds a preview of each link.
+        let url = embed["url"].text();
+        if !url.is_empty() && content.contains(url) {
+            continue;
+        }
+        lines.push(embed["author"]["name"].text().to_owned());
+        lines.push(join(&[embed["title"].text(), url], " "));
+        lines.push(embed["description"].text().to_owned());
+        let fields = embed["fields"].list().iter();
+        lines.extend(fields.map(|field| join(&[field["name"].text(), field["value"].text()], ": ")));
+        let image = first(&[embed["image"]["canonicalUrl"].text(), embed["image"]["url"].text()]);
+        lines.extend([image, embed["footer"]["text"].text()].map(str::to_owned));
+    }
+    let stickers = message["stickers"].list().iter();
+    lines.extend(stickers.map(|sticker| format!("[sticker: {}]", sticker["name"].text())));
+}
+
+/// Finds the mentioned users in the text. The exporter writes their nicknames, or with `--markdown false` their ids.
+fn with_mentions(export: &mut Export, plain: &str, mentioned: &[Value]) -> Text {
+    let mut forms = Vec::new();
+    for user in mentioned {
+        let (person, id) = (person(export, user), user["id"].text());
+        let names = [user["nickname"].text(), user["name"].text()].into_iter();
+        forms.extend(
+            names
+                .filter(|name| !name.is_empty())
+                .map(|name| (format!("@{name}"), person)),
+        );
+        forms.extend([(format!("<@{id}>"), person), (format!("<@!{id}>"), person)]);
+    }
+    forms.sort_by_key(|(form, _)| Reverse(form.len()));
+    let mut text = Text::default();
+    text.push_with_mentions(plain, |rest| {
+        forms.iter().find_map(|(form, person)| {
+            let is_longer = rest
+                .strip_prefix(form)?
+                .starts_with(|c: char| c.is_ascii_alphanumeric());
+            (form.ends_with('>') || !is_longer).then_some((form.len(), *person))
+        })
+    });
+    text
+}
