@@ -25,6 +25,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use encoding_rs::Encoding;
 use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use quorate_client::Client;
 
 use crate::terminal::exit::Failure;
@@ -99,6 +100,16 @@ pub enum Import {
     /// Import Discord channels from the JSON that DiscordChatExporter writes
     #[command(after_help = archive::HELP)]
     Discord(Archive),
+    /// Import Telegram chats from the JSON that Telegram Desktop writes
+    #[command(after_help = archive::HELP)]
+    Telegram {
+        #[command(flatten)]
+        archive: Archive,
+        /// The time zone of the computer that made the export, such as Europe/Berlin. Only old exports, which have no
+        /// `date_unixtime`, need it [default: UTC]
+        #[arg(long, value_name = "ZONE", value_parser = TimeZone::get)]
+        time_zone: Option<TimeZone>,
+    },
     /// Import the logs of an IRC channel
     #[command(after_help = IRC_HELP)]
     Irc {
@@ -149,6 +160,9 @@ impl Import {
             Import::Slack(archive) => return archive.import(System::Slack, &client, output).await,
             Import::Mattermost(archive) => return archive.import(System::Mattermost, &client, output).await,
             Import::Discord(archive) => return archive.import(System::Discord, &client, output).await,
+            Import::Telegram { archive, time_zone } => {
+                return archive.import(System::Telegram(time_zone), &client, output).await;
+            }
             Import::Irc {
                 files,
                 room,

@@ -3,6 +3,7 @@
 mod discord;
 mod mattermost;
 mod slack;
+mod telegram;
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -4,8 +4,10 @@ mod discord;
 mod mattermost;
 mod slack;
 mod slack_text;
+mod telegram;
 
 use anyhow::{Context, Result};
+use jiff::tz::TimeZone;
 
 use super::files::Files;
 use super::json::{self, Visit};
@@ -19,6 +21,8 @@ pub(in crate::import) enum System {
     Slack,
     Mattermost,
     Discord,
+    /// Has the time zone of the times that the export gives without one.
+    Telegram(Option<TimeZone>),
 }
 
 impl System {
@@ -28,6 +32,7 @@ impl System {
             System::Slack => "slack",
             System::Mattermost => "mattermost",
             System::Discord => "discord",
+            System::Telegram(_) => "telegram",
         }
     }
 
@@ -36,6 +41,7 @@ impl System {
             System::Slack => slack::read(input, export),
             System::Mattermost => mattermost::read(input, export),
             System::Discord => discord::read(input, export),
+            System::Telegram(zone) => telegram::read(input, export, zone.as_ref()),
         }
     }
 }
