@@ -6,6 +6,8 @@ mod json;
 mod model;
 mod read;
 mod report;
+#[cfg(test)]
+mod tests;
 mod text;
 mod write;
 
@@ -13,8 +15,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use encoding_rs::Encoding;
-use quorate_client::Client;
 use quorate_client::wire::UserRole;
+use quorate_client::{Client, Error};
 
 use super::encoding;
 use crate::terminal::exit::Failure;
@@ -51,8 +53,8 @@ pub struct Archive {
     /// private messages
     #[arg(long)]
     merge_users: bool,
-    /// Make this channel a public room although the export does not show that it was public. Repeat the option for
-    /// more channels, or give '*' for all such channels
+    /// Make this channel a public room although the export does not show that it was public. Give its name or
+    /// its id. Repeat the option for more channels, or give '*' for all such channels
     #[arg(long, value_name = "CHANNEL")]
     public: Vec<String>,
     /// A name for the installation that wrote the export. Exports with different names share no people and no rooms
@@ -82,7 +84,9 @@ impl Archive {
         };
         system.read(&mut input, &mut export).map_err(unreadable)?;
         export.finish().map_err(Failure::Local)?;
-        self.make_public(&mut export)?;
+        for channel in &self.public {
+            make_public(&mut export, channel).map_err(Failure::Usage)?;
+        }
 
         let job = write::Job {
             client,
@@ -94,27 +98,34 @@ impl Archive {
         };
         match Box::pin(job.run(&mut files)).await {
             Ok(()) => report.print(self.dry_run),
+            Err(failure @ Failure::Client(Error::Invalid(_))) => Err(failure),
             Err(failure) if self.dry_run => Err(failure),
             Err(failure) => Err(failure.with_hint("run the same import again to resume".to_owned())),
         }
     }
+}
 
-    /// Applies `--public`. It never affects a channel that the export marks as private.
-    fn make_public(&self, export: &mut Export) -> Result<(), Failure> {
-        for name in &self.public {
-            let mut is_found = name == "*";
-            for channel in &mut export.channels {
-                let may_be_public = matches!(channel.access, Access::Unknown | Access::Public);
-                if may_be_public && (name == "*" || *name == channel.name) {
-                    (channel.access, is_found) = (Access::Public, true);
-                }
-            }
-            if !is_found {
-                return Err(Failure::Usage(format!(
-                    "--public: the export has no channel {name:?}, or marks it as private"
-                )));
-            }
+/// Applies one `--public`, which gives an id, a name or `*`. It never affects a channel that the export marks as private.
+fn make_public(export: &mut Export, wanted: &str) -> Result<(), String> {
+    let mut channels = Vec::from_iter(&mut export.channels);
+    channels.retain(|channel| matches!(channel.access, Access::Unknown | Access::Public));
+    if wanted != "*" {
+        let is_id = channels.iter().any(|channel| channel.id == wanted);
+        channels.retain(|channel| wanted == if is_id { &channel.id } else { &channel.name });
+        if channels.is_empty() {
+            return Err(format!(
+                "--public: the export has no channel {wanted:?}, or marks it as private"
+            ));
         }
-        Ok(())
+        if channels.len() > 1 {
+            let ids = Vec::from_iter(channels.iter().map(|channel| channel.id.as_str())).join(", ");
+            return Err(format!(
+                "--public: several channels are named {wanted:?}; give one of their ids instead: {ids}"
+            ));
+        }
     }
+    for channel in channels {
+        channel.access = Access::Public;
+    }
+    Ok(())
 }

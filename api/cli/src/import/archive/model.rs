@@ -26,6 +26,8 @@ pub(super) struct Person {
     pub(super) display_name: String,
     pub(super) email: String,
     pub(super) is_guest: bool,
+    /// Whether `id` is a name that a later export may give to another person.
+    pub(super) has_reusable_id: bool,
 }
 
 /// Who could read a channel in the other system.

@@ -129,6 +129,7 @@ impl Reader<'_> {
         let index = self.export.person(name, name, display_name);
         let person = &mut self.export.people[index];
         person.email = value["email"].text().to_owned();
+        person.has_reusable_id = true;
         person.is_guest = value["roles"].text().contains("system_guest");
         for team in value["teams"].list() {
             for membership in team["channels"].list() {

@@ -35,11 +35,15 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
             Ok(())
         })?;
     }
+    let public_lists = paths
+        .iter()
+        .filter(|path| part(path) == Some(Part::Channels(Access::Public)));
+    let has_workspaces = public_lists.count() > 1;
     let mut folders = HashMap::new();
     for path in &paths {
         if let Some(Part::Channels(access)) = part(path) {
             input.read(path, &["/*"], &mut |_, listed| {
-                let id = add_channel(export, &listed, access);
+                let id = add_channel(export, &listed, access, has_workspaces);
                 for folder in [listed["name"].text(), &id] {
                     folders.insert(format!("{}{}/", split(path).0, folder.nfc()), id.clone());
                 }
@@ -105,7 +109,7 @@ fn add_user(export: &mut Export, user: &Value) {
 }
 
 /// Adds a channel from one of the lists, and returns its id.
-fn add_channel(export: &mut Export, listed: &Value, access: Access) -> String {
+fn add_channel(export: &mut Export, listed: &Value, access: Access, has_workspaces: bool) -> String {
     let id = first(&[listed["id"].text(), listed["name"].text()]);
     let members = listed["members"].list().iter();
     let members: Vec<PersonId> = members.map(|id| export.person(id.text(), "", "")).collect();
@@ -115,6 +119,8 @@ fn add_channel(export: &mut Export, listed: &Value, access: Access) -> String {
     channel.topic = first(&[listed["topic"]["value"].text(), listed["purpose"]["value"].text()]).to_owned();
     channel.access = match access {
         Access::Public if listed["is_private"] == true => Access::Private,
+        // A public channel is open only to its workspace, but a public room is open to every user.
+        Access::Public if has_workspaces => Access::Unknown,
         access => access,
     };
     channel

@@ -13,7 +13,7 @@ use super::Input;
 use crate::import::archive::files::split;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId, Position};
-use crate::import::archive::report::Report;
+use crate::import::archive::report::{Report, What};
 use crate::import::archive::text::{Text, first, join};
 
 /// The paths at which a chat can be.
@@ -73,7 +73,10 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export, zone: Option<&Tim
             input.report.changed(&text);
         }
     }
-    ensure!(!export.channels.is_empty(), "it has no chat in the format of Telegram");
+    ensure!(
+        !export.channels.is_empty(),
+        "it has no chat in the format of Telegram that can be imported"
+    );
     Ok(())
 }
 
@@ -109,17 +112,33 @@ impl Reader<'_> {
             kind if kind.starts_with("public_") => Access::Public,
             _ => Access::Private,
         };
-        // Only the owner can read these chats, although others wrote their messages.
-        let is_saved = chat.kind == "saved_messages" && self.owner.is_some();
-        if is_saved || matches!(&*chat.kind, "replies" | "verification_codes") {
+        let is_pair = chat.kind.ends_with("_chat");
+        if access == Access::Direct && !is_pair {
+            // Only the owner can read these chats, although others wrote their messages.
             chat.members.clear();
         }
         chat.members.extend(self.owner.filter(|_| has_owner));
         if access == Access::Direct {
-            // The id of such a chat is that of the other person, who may have written nothing.
-            if chat.kind.ends_with("_chat") && chat.members.len() < 2 && !chat.messages.is_empty() {
+            let is_saved = chat.kind == "saved_messages";
+            if is_saved && self.owner.is_none() && !chat.id.is_empty() {
+                // The id of this chat is that of the owner.
+                chat.members.insert(self.export.person(&format!("user{id}"), "", ""));
+            }
+            // The id of a chat of two is that of the other person, who may have written nothing.
+            let can_name_other = self.owner.is_some() || !chat.id.is_empty();
+            if is_pair && can_name_other && chat.members.len() < 2 && !chat.messages.is_empty() {
                 let other = self.export.person(&format!("user{id}"), &chat.name, &chat.name);
                 chat.members.insert(other);
+            }
+            // The channel's id must include the owner, or a newer export would give the chat a second room.
+            if self.owner.is_none() && chat.members.len() < 1 + usize::from(is_pair) {
+                let (name, count) = (first(&[&chat.name, &chat.kind]), chat.messages.len());
+                let reason =
+                    "the export does not show whose chat it is; export the whole account with its personal information";
+                self.report.leave_out(What::Rooms, 1, format!("chat {name}"), reason);
+                self.report
+                    .leave_out(What::Messages, count, format!("the {count} messages of {name}"), reason);
+                return;
             }
             // The chats of two accounts with the same person have the same id, and must not share a room.
             let members = chat.members.iter().map(|person| &*self.export.people[*person].id);

@@ -1,8 +1,8 @@
 //! The records in which an import notes the users, rooms and members that it has made.
 //!
 //! Only admins and services can write records. Names and attributes would not do, because any user can choose them,
-//! and would then be added to another person's private rooms. The keys are hashes and a user's record holds only an id,
-//! so that no name outlasts the erasure of a user.
+//! and would then be added to another person's private rooms. The keys are hashes and a user's record holds only an id
+//! and a hash, so that no name outlasts the erasure of a user.
 
 use std::collections::{HashMap, HashSet};
 
@@ -25,11 +25,14 @@ pub(super) struct Link {
     /// `None` if the import was interrupted after it had created the user or room.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) id: Option<u64>,
+    /// Tells apart the people who have had the same id in the other system.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) email_hash: Option<String>,
 }
 
 pub(super) struct Ledger<'a> {
     client: &'a Client,
-    collection: String,
+    pub(super) collection: String,
 }
 
 /// Returns the key of the record for the person or channel with this id in the export.
@@ -57,8 +60,19 @@ impl<'a> Ledger<'a> {
 
     /// Runs `operations`, the first of which creates a user or room, and notes its name in the same transaction.
     /// Returns its id.
-    pub(super) async fn create(&self, key: &str, name: &str, mut operations: Vec<TxnOperation>) -> Result<u64, Error> {
-        let (path, body) = (record_path(&self.collection, key)?, json!({"value": {"name": name}}));
+    pub(super) async fn create(
+        &self,
+        key: &str,
+        name: &str,
+        email_hash: Option<String>,
+        mut operations: Vec<TxnOperation>,
+    ) -> Result<u64, Error> {
+        let link = Link {
+            name: Some(name.to_owned()),
+            id: None,
+            email_hash,
+        };
+        let (path, body) = (record_path(&self.collection, key)?, json!({"value": link}));
         operations.push(TxnOperation::new(TxnMethod::Put, path, Some(body)));
         let txn = Txn {
             then: operations,
@@ -75,9 +89,15 @@ impl<'a> Ledger<'a> {
         })
     }
 
-    pub(super) async fn link(&self, key: &str, name: Option<&str>, id: u64) -> Result<(), Error> {
+    pub(super) async fn link(
+        &self,
+        key: &str,
+        name: Option<&str>,
+        email_hash: Option<String>,
+        id: u64,
+    ) -> Result<(), Error> {
         let (name, id) = (name.map(str::to_owned), Some(id));
-        self.put(key, json!(Link { name, id })).await
+        self.put(key, json!(Link { name, id, email_hash })).await
     }
 
     /// Returns the ids of the users whom an import has added to the room.

@@ -11,7 +11,7 @@ use quorate_state_machine::limits::{DISPLAY_NAME_BYTES_MAX, USER_LOOKUP_MAX};
 use quorate_state_machine::names::ROOT;
 use serde_json::json;
 
-use super::ledger::{self, Ledger, USER};
+use super::ledger::{self, Ledger, Link, USER};
 use super::names::{Names, label, name_for};
 use super::{Job, concurrently, found};
 use crate::import::archive::model::{Person, PersonId};
@@ -63,14 +63,18 @@ impl Users {
                 Step::Create(name) => Account {
                     id: match job.options.dry_run {
                         true => 0,
-                        false => ledger.create(&key, &name, creation(person, &name)).await?,
+                        false => {
+                            ledger
+                                .create(&key, &name, email_hash(person), creation(person, &name))
+                                .await?
+                        }
                     },
                     name,
                     is_guest: person.is_guest,
                 },
             };
             if !job.options.dry_run {
-                ledger.link(&key, None, account.id).await?;
+                ledger.link(&key, None, email_hash(person), account.id).await?;
             }
             Ok(Some(account))
         });
@@ -113,20 +117,26 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
     for (person, wanted) in job.export.people.iter().zip(&wanted) {
         report.advance(1);
         let link = links.get(&ledger::key(USER, &person.id));
-        if let Some(id) = link.and_then(|link| link.id) {
-            if let Some(account) = linked.get(&id) {
-                report.add_existing(What::People, 1);
-                steps.push(Step::Nothing(Some(account.clone())));
-                continue;
-            }
-            if found(client.erasure(id).await)?
+        let id = link.and_then(|link| link.id);
+        let account = id.and_then(|id| linked.get(&id));
+        if let (Some(id), None) = (id, account)
+            && found(client.erasure(id).await)?
                 .flatten()
                 .is_some_and(|erasure| !erasure.unmatched)
-            {
-                report.leave_out(What::People, 1, format!("person {}", person.id), ERASED);
-                steps.push(Step::Nothing(None));
-                continue;
-            }
+        {
+            report.leave_out(What::People, 1, format!("person {}", person.id), ERASED);
+            steps.push(Step::Nothing(None));
+            continue;
+        }
+        check_same_person(person, link, &ledger.collection).map_err(Error::Invalid)?;
+        if let Some(account) = account.cloned() {
+            report.add_existing(What::People, 1);
+            let lacks_hash = link.is_some_and(|link| link.email_hash.is_none()) && email_hash(person).is_some();
+            steps.push(match lacks_hash {
+                true => Step::Link(account),
+                false => Step::Nothing(Some(account)),
+            });
+            continue;
         }
         let may_merge = job.options.merge_users && !namesakes.contains(wanted) && !unfinished.contains(wanted);
         if let Some(name) = link.and_then(|link| link.name.as_ref()).or(may_merge.then_some(wanted))
@@ -158,6 +168,26 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
+/// Returns a hash of the e-mail address, if the person has one and the id alone does not identify the person.
+fn email_hash(person: &Person) -> Option<String> {
+    let is_needed = person.has_reusable_id && !person.email.is_empty();
+    is_needed.then(|| ledger::key("", &format!("{} {}", person.id, person.email.to_lowercase())))
+}
+
+/// Fails if an earlier export had another e-mail address for this id. The two people would share their private rooms.
+fn check_same_person(person: &Person, link: Option<&Link>, collection: &str) -> Result<(), String> {
+    match (link.and_then(|link| link.email_hash.as_ref()), email_hash(person)) {
+        (Some(earlier), Some(now)) if *earlier != now => Err(format!(
+            "{} has another e-mail address than in an earlier export, so nothing was imported. If this is another \
+             person, rename that person in the other system and export again. If it is the same person, remove the \
+             field email_hash from the record {} in the collection {collection}",
+            person.id,
+            ledger::key(USER, &person.id)
+        )),
+        _ => Ok(()),
+    }
+}
+
 /// Returns the operations that create the user for a person.
 fn creation(person: &Person, name: &str) -> Vec<TxnOperation> {
     let user = NewUser {
@@ -172,4 +202,29 @@ fn creation(person: &Person, name: &str) -> Vec<TxnOperation> {
         operations.push(TxnOperation::new(TxnMethod::Patch, path, Some(json!({"guest": true}))));
     }
     operations
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reused_name_with_another_address_is_refused() {
+        let ada = |email: &str, has_reusable_id| Person {
+            id: "ada".to_owned(),
+            email: email.to_owned(),
+            has_reusable_id,
+            ..Person::default()
+        };
+        let link = Link {
+            email_hash: email_hash(&ada("a@quay.test", true)),
+            ..Link::default()
+        };
+        let check = |person: Person| check_same_person(&person, Some(&link), "import-mattermost");
+        let refusal = check(ada("b@quay.test", true)).expect_err("the address differs");
+        assert!(refusal.contains(&ledger::key(USER, "ada")), "{refusal}");
+        for same in [ada("A@quay.test", true), ada("", true), ada("b@quay.test", false)] {
+            assert_eq!(check(same), Ok(()));
+        }
+    }
 }

@@ -115,7 +115,7 @@ impl<'a> Rooms<'a> {
         }
         if let Some(id) = room.id.filter(|_| !is_finished && !self.job.options.dry_run) {
             self.leave(channel, &room, &members).await?;
-            self.ledger.link(&key, Some(&room.name), id).await?;
+            self.ledger.link(&key, Some(&room.name), None, id).await?;
         }
         Ok(Some(room))
     }
@@ -177,7 +177,7 @@ impl<'a> Rooms<'a> {
         let creation = TxnOperation::new(TxnMethod::Post, "/v1/rooms", Some(json!(room)));
         let id = match self.job.options.dry_run {
             true => None,
-            false => Some(self.ledger.create(key, &name, vec![creation]).await?),
+            false => Some(self.ledger.create(key, &name, None, vec![creation]).await?),
         };
         Ok(Target {
             name,
