@@ -26,6 +26,8 @@ pub(super) struct Person {
     pub(super) display_name: String,
     pub(super) email: String,
     pub(super) is_guest: bool,
+    /// A bot can choose any name, so `--merge-users` ignores it.
+    pub(super) is_bot: bool,
     /// Whether `id` is a name that a later export may give to another person.
     pub(super) has_reusable_id: bool,
 }
@@ -137,6 +139,13 @@ impl Export {
                 value.trim().clone_into(field);
             }
         }
+        index
+    }
+
+    /// Like `person`, for a bot.
+    pub(super) fn bot(&mut self, id: &str, name: &str, display_name: &str) -> PersonId {
+        let index = self.person(id, name, display_name);
+        self.people[index].is_bot = true;
         index
     }
 

@@ -86,3 +86,23 @@ fn a_personal_chat_keeps_its_id_or_is_left_out() -> anyhow::Result<()> {
     assert!(id(&["user11"]).is_err());
     Ok(())
 }
+
+#[test]
+fn unlisted_folders_of_two_workspaces_stay_apart_and_an_integration_is_a_bot() -> anyhow::Result<()> {
+    let files = [
+        ("teams/hr/channels.json", json!([])),
+        ("teams/hr/plans/1970-01-01.json", json!([{"ts": "1.0", "user": "U1"}])),
+        ("teams/sales/channels.json", json!([])),
+        (
+            "teams/sales/plans/1970-01-01.json",
+            json!([{"ts": "2.0", "bot_id": "B1", "username": "ada"}]),
+        ),
+    ];
+    let export = read(System::Slack, &files)?;
+    assert_eq!(access(&export), [Access::Private, Access::Private]);
+    assert_eq!(
+        Vec::from_iter(export.people.iter().map(|person| person.is_bot)),
+        [false, true]
+    );
+    Ok(())
+}

@@ -150,7 +150,9 @@ fn person(export: &mut Export, user: &Value) -> PersonId {
     if user["isBot"] == true && user["discriminator"] == "0000" {
         id = format!("{id}:{name}");
     }
-    export.person(&id, name, first(&[user["nickname"].text(), name]))
+    let index = export.person(&id, name, first(&[user["nickname"].text(), name]));
+    export.people[index].is_bot |= user["isBot"] == true;
+    index
 }
 
 /// Adds the text, embeds and stickers of a message.

@@ -67,7 +67,7 @@ impl Reader<'_> {
                 self.teams.insert(value["name"].text().to_owned(), is_open);
             }
             "channel" => self.add_channel(value),
-            "user" | "bot" => self.add_user(value),
+            "user" | "bot" => self.add_user(value, kind == "bot"),
             "direct_channel" => {
                 let participants = value["participants"].list().iter().map(|one| &one["username"]);
                 let id = self.direct(value["members"].list().iter().chain(participants));
@@ -122,7 +122,7 @@ impl Reader<'_> {
         };
     }
 
-    fn add_user(&mut self, value: &Value) {
+    fn add_user(&mut self, value: &Value, is_bot: bool) {
         let name = value["username"].text();
         let full_name = join(&[value["first_name"].text(), value["last_name"].text()], " ");
         let display_name = first(&[&full_name, value["nickname"].text(), value["display_name"].text()]);
@@ -130,6 +130,7 @@ impl Reader<'_> {
         let person = &mut self.export.people[index];
         person.email = value["email"].text().to_owned();
         person.has_reusable_id = true;
+        person.is_bot |= is_bot;
         person.is_guest = value["roles"].text().contains("system_guest");
         for team in value["teams"].list() {
             for membership in team["channels"].list() {
@@ -169,7 +170,7 @@ impl Reader<'_> {
         let sender = match (props["override_username"].text(), post["user"].text()) {
             ("", user) => self.export.person(user, user, ""),
             // The user of a web hook's post is only the owner of the hook.
-            (hook, _) => self.export.person(&format!("hook:{hook}"), hook, hook),
+            (hook, _) => self.export.bot(&format!("hook:{hook}"), hook, hook),
         };
         let mut lines = vec![post["message"].text().to_owned()];
         lines.extend(props["attachments"].list().iter().map(attachment_text));

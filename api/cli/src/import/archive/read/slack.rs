@@ -56,7 +56,13 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
     let (uploads, report) = (uploads.collect(), input.report);
     for path in paths.iter().filter(|path| part(path) == Some(Part::Day)) {
         let folder = split(path).0;
-        let name = split(folder.trim_end_matches('/')).1;
+        let (parent, name) = split(folder.trim_end_matches('/'));
+        let (above, workspace) = split(parent.trim_end_matches('/'));
+        // Two workspaces may each have a folder of this name that no list names.
+        let unlisted_id = match has_workspaces || above.ends_with("teams/") {
+            true => format!("{workspace}/{name}"),
+            false => name.to_owned(),
+        };
         let listed = folders.get(folder);
         input.read(path, &["/*"], &mut |_, value| {
             let subject = format!("message {} in {name}", value["ts"].text());
@@ -66,7 +72,7 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
             }
             let message = convert(export, &value, &uploads, (report, &subject));
             let position = export.store(&message, None)?;
-            let channel = export.channel(listed.map_or(name, String::as_str));
+            let channel = export.channel(listed.unwrap_or(&unlisted_id));
             channel.messages.push(position);
             if listed.is_none() {
                 (channel.name, channel.access) = (name.to_owned(), Access::Private);
@@ -105,6 +111,7 @@ fn add_user(export: &mut Export, user: &Value) {
     let index = export.person(user["id"].text(), user["name"].text(), first(&names.map(Fields::text)));
     let person = &mut export.people[index];
     person.email = profile["email"].text().to_owned();
+    person.is_bot = user["is_bot"] == true;
     person.is_guest = user["is_restricted"] == true || user["is_ultra_restricted"] == true;
 }
 
@@ -183,12 +190,20 @@ fn sender(export: &mut Export, value: &Value) -> PersonId {
     if user.is_empty() {
         // One integration can post under several names.
         let id = format!("{}:{}", value["bot_id"].text(), value["username"].text());
-        return export.person(&id, first(&[bot, value["bot_id"].text(), "unknown"]), bot);
+        return export.bot(&id, first(&[bot, value["bot_id"].text(), "unknown"]), bot);
     }
     // Slackbot and the people of other workspaces are not in the list of users.
     let profile = &value["user_profile"];
     let built_in = if user == "USLACKBOT" { "slackbot" } else { "" };
     let name = first(&[built_in, profile["name"].text(), bot]);
+    // An app can also post for a listed person, who does not become a bot by that.
+    if !bot.is_empty()
+        && export
+            .find_person(user)
+            .is_none_or(|known| export.people[known].name.is_empty())
+    {
+        return export.bot(user, name, profile["real_name"].text());
+    }
     export.person(user, name, profile["real_name"].text())
 }
 

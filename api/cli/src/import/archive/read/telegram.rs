@@ -130,6 +130,11 @@ impl Reader<'_> {
                 let other = self.export.person(&format!("user{id}"), &chat.name, &chat.name);
                 chat.members.insert(other);
             }
+            if chat.kind == "bot_chat"
+                && let Some(bot) = self.export.find_person(&format!("user{id}"))
+            {
+                self.export.people[bot].is_bot = true;
+            }
             // The channel's id must include the owner, or a newer export would give the chat a second room.
             if self.owner.is_none() && chat.members.len() < 1 + usize::from(is_pair) {
                 let (name, count) = (first(&[&chat.name, &chat.kind]), chat.messages.len());

@@ -32,21 +32,28 @@ pub(super) struct History {
     /// The messages, by the [`key`] of their id in the export.
     pub(super) messages: HashMap<u64, Stored>,
     pub(super) pins: HashSet<u64>,
-    /// The time of the oldest remaining message, if the room's retention has removed earlier ones.
+    /// The time of the oldest remaining message, if the room's retention has removed earlier ones. If no message
+    /// remains, it is the time of the newest one that was imported.
     pub(super) removed_through_ms: Option<i64>,
 }
 
 impl History {
     /// Reads the room's history, and keeps the messages whose `client_id` starts with `prefix`.
-    pub(super) async fn read(client: &Client, room: &str, prefix: &str) -> Result<Self, Error> {
+    pub(super) async fn read(
+        client: &Client,
+        room: &str,
+        prefix: &str,
+        newest_imported_ms: Option<i64>,
+    ) -> Result<Self, Error> {
         let mut history = Self::default();
-        let (mut from, mut oldest_ms) = (PageFrom::Newest, i64::MAX);
+        let (mut from, mut oldest_ms) = (PageFrom::Newest, newest_imported_ms);
         loop {
             let page = client
                 .history_with_reactions(room, &from, LIMIT_MAX, Level::Linearizable)
                 .await?;
             for ReactedMessage { message, reactions } in page.messages.iter().rev() {
-                oldest_ms = time_ms(&message.sent_at);
+                let sent_ms = time_ms(&message.sent_at);
+                oldest_ms = Some(sent_ms);
                 let Some(id) = message.client_id.as_deref().and_then(|id| id.strip_prefix(prefix)) else {
                     continue;
                 };
@@ -54,7 +61,7 @@ impl History {
                 let stored = Stored {
                     seq: message.seq,
                     thread: message.thread.unwrap_or_default(),
-                    sent_ms: oldest_ms,
+                    sent_ms,
                     edited_ms: edited_at.map_or(0, time_ms),
                     has_reactions: !reactions.is_empty(),
                     files: message.files.len() as u8,
@@ -68,7 +75,8 @@ impl History {
             }
             from = PageFrom::Before(page.first_seq);
         }
-        history.removed_through_ms = (client.room(room).await?.first_seq > 1).then_some(oldest_ms);
+        let has_removed = client.room(room).await?.first_seq > 1;
+        history.removed_through_ms = oldest_ms.filter(|_| has_removed);
         let pins = client.pins(room).await?.pins;
         history.pins = pins.into_iter().map(|pin| pin.message.seq).collect();
         Ok(history)

@@ -114,6 +114,16 @@ impl<'a> Ledger<'a> {
         }
     }
 
+    /// Returns the time of the newest message that an import has noted for the room.
+    pub(super) async fn newest_ms(&self, room: u64) -> Result<Option<i64>, Error> {
+        let records = self.list(&format!("newest:{room}:")).await?;
+        Ok(records.first().and_then(|record| record.value.as_i64()))
+    }
+
+    pub(super) async fn set_newest_ms(&self, room: u64, time_ms: i64) -> Result<(), Error> {
+        self.put(&format!("newest:{room}:ms"), json!(time_ms)).await
+    }
+
     async fn list(&self, prefix: &str) -> Result<Vec<Record>, Error> {
         pagination::all(None, async |limit, cursor| {
             let page = self

@@ -10,6 +10,7 @@ use quorate_state_machine::fields;
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
 use super::history::{EDITED_AT, History, Stored, key};
+use super::ledger::Ledger;
 use super::people::{ERASED, Users};
 use super::reactions::{self, Additions};
 use super::rooms::Target;
@@ -52,6 +53,7 @@ pub(super) struct RoomWriter<'a> {
 impl<'a> RoomWriter<'a> {
     pub(super) async fn write(
         job: &'a Job<'a>,
+        ledger: &Ledger<'_>,
         users: &'a Users,
         room: &'a Target,
         channel: &'a Channel,
@@ -59,9 +61,13 @@ impl<'a> RoomWriter<'a> {
         sessions: &'a mut Sessions,
     ) -> Result<(), Failure> {
         let prefix = format!("{}:", job.system);
+        let noted_ms = match room.id {
+            Some(id) => ledger.newest_ms(id).await?,
+            None => None,
+        };
         let mut writer = Self {
             history: match room.id {
-                Some(_) => History::read(job.client, &room.name, &prefix).await?,
+                Some(_) => History::read(job.client, &room.name, &prefix, noted_ms).await?,
                 None => History::default(),
             },
             job,
@@ -84,7 +90,15 @@ impl<'a> RoomWriter<'a> {
             }
             job.report.advance(1);
         }
-        Ok(writer.finish_batch().await?)
+        writer.finish_batch().await?;
+        let newest_ms = writer.history.messages.values().map(|stored| stored.sent_ms).max();
+        if let Some((id, time_ms)) = room.id.zip(newest_ms)
+            && newest_ms > noted_ms
+            && !job.options.dry_run
+        {
+            ledger.set_newest_ms(id, time_ms).await?;
+        }
+        Ok(())
     }
 
     async fn add(&mut self, message: Message) -> Result<(), Failure> {
@@ -242,8 +256,8 @@ impl<'a> RoomWriter<'a> {
         Ok(find(&self.history))
     }
 
-    /// Edits a stored message if the export has a later text that the message never had. An edit that was made in this
-    /// cluster therefore survives a repeated import.
+    /// Edits a stored message if the export has a later text that the message never had. That replaces an edit that was
+    /// made in this cluster, but only once: a repeated import of the same export changes nothing.
     async fn update(&self, message: &Message, stored: Stored, subject: &str) -> Result<(), Error> {
         let Job { client, report, .. } = self.job;
         let (present, mut missing) = uploads::partition(self.job, self.files, &message.files, subject);
@@ -266,6 +280,13 @@ impl<'a> RoomWriter<'a> {
         let current = client.message(room, stored.seq, Level::Linearizable).await?;
         if current.text.as_ref() == Some(&text) || earlier.await?.iter().any(|revision| revision.text == text) {
             report.add_existing(What::Edits, 1);
+            return Ok(());
+        }
+        // Mattermost's posts of one millisecond take each other's ids when one of them is deleted.
+        let sender_id = self.users.get(message.sender).map(|sender| sender.id);
+        if current.sender_id.is_some() && current.sender_id != sender_id {
+            let reason = "the stored message has another sender";
+            report.leave_out(What::Edits, 1, format!("the edit of {subject}"), reason);
             return Ok(());
         }
         let edited = match self.job.options.dry_run {

@@ -59,7 +59,7 @@ impl Job<'_> {
         self.report.begin("importing", total, "messages");
         for channel in channels {
             match rooms.import(channel, sessions).await? {
-                Some(room) => RoomWriter::write(self, &users, &room, channel, files, sessions).await?,
+                Some(room) => RoomWriter::write(self, &ledger, &users, &room, channel, files, sessions).await?,
                 None => self.report.advance(channel.messages.len() as u64),
             }
         }

@@ -110,7 +110,16 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
         .map(|person| name_for(first(&[&person.name, &person.id])));
     let wanted: Vec<String> = wanted.collect();
     let mut seen = HashSet::new();
-    let namesakes: HashSet<&String> = wanted.iter().filter(|name| !seen.insert(*name)).collect();
+    let humans = job
+        .export
+        .people
+        .iter()
+        .zip(&wanted)
+        .filter(|(person, _)| !person.is_bot);
+    let namesakes: HashSet<&String> = humans
+        .map(|(_, name)| name)
+        .filter(|name| !seen.insert(*name))
+        .collect();
     let unfinished: HashSet<&String> = links.values().filter_map(|link| link.name.as_ref()).collect();
 
     let mut steps = Vec::new();
@@ -138,7 +147,8 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
             });
             continue;
         }
-        let may_merge = job.options.merge_users && !namesakes.contains(wanted) && !unfinished.contains(wanted);
+        let may_merge =
+            job.options.merge_users && !person.is_bot && !namesakes.contains(wanted) && !unfinished.contains(wanted);
         if let Some(name) = link.and_then(|link| link.name.as_ref()).or(may_merge.then_some(wanted))
             && name != ROOT
             && let Some(user) = found(client.user(name).await)?
@@ -152,7 +162,7 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
         let exists = async |name: &str| Ok(found(client.user(name).await)?.is_some());
         let name = names.choose(wanted, exists).await?;
         if name != *wanted {
-            let why = match (namesakes.contains(wanted), job.options.merge_users) {
+            let why = match (namesakes.contains(wanted), job.options.merge_users || person.is_bot) {
                 (true, _) => "several people of the export have that name",
                 (false, true) => "that name is taken",
                 (false, false) => "that name is taken (see --merge-users)",
