@@ -121,9 +121,12 @@ impl Batch {
         let Some(text) = message.text else { return };
         let (room, seq) = message.id;
         let numbers = [room.0, seq.0, message.sender.0, message.sent_at_ms];
-        let bytes = size_of::<u32>() + text.len() + size_of_val(&numbers);
+        let bytes = 2 * size_of::<u32>() + text.len() + message.file_names.len() + size_of_val(&numbers);
         let mut document = TantivyDocument::with_capacity(bytes);
         document.add_text(WORDS, text);
+        if !message.file_names.is_empty() {
+            document.add_text(WORDS, message.file_names);
+        }
         for (field, number) in (ROOM.field_id()..).zip(numbers) {
             document.add_u64(Field::from_field_id(field), number);
         }

@@ -161,3 +161,95 @@ fn run_indexer(
 fn current_status(shared: &Shared) -> Result<StateProgress, IndexError> {
     shared.read(|view| progress(view, shared.options.space))
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::chat::search::Scope;
+    use quorate_state_machine::{
+        Caller, Command, Conditions, CreateRoom, EntryMeta, Envelope, Memory, NewMessage, Overlay, Position,
+        RaiseVersion, RoomKind, SendMessages, SpaceId, UserId, View, apply,
+    };
+
+    use super::*;
+    use crate::{Options, Order, Request, SearchIndexer, SearchQuery, Source};
+
+    impl Source for Memory {
+        fn read(&self, look: &mut dyn FnMut(&dyn View)) {
+            look(self);
+        }
+
+        fn has_room_for(&self, _: u64) -> bool {
+            true
+        }
+    }
+
+    fn state_with_message(text: &str) -> Memory {
+        let room = CreateRoom {
+            room: "hall".to_owned(),
+            kind: RoomKind::Public,
+            title: None,
+            members: Vec::new(),
+            attributes: None,
+        };
+        let send = SendMessages {
+            room: "hall".to_owned(),
+            messages: vec![NewMessage {
+                text: text.to_owned(),
+                ..NewMessage::default()
+            }],
+            batch: false,
+        };
+        let commands: [Command; 3] = [room.into(), send.into(), RaiseVersion { to: JOURNAL }.into()];
+        let mut memory = Memory::new();
+        let mut state = Overlay::new(memory.snapshot());
+        for command in commands {
+            let envelope = Envelope {
+                space: SpaceId::MAIN,
+                caller: Caller::Root,
+                request_id: String::new(),
+                idempotency: None,
+                conditions: Conditions::default(),
+                command,
+            };
+            let outcome = apply(&mut state, EntryMeta::default(), envelope).unwrap();
+            outcome.response.unwrap();
+        }
+        memory.write(state.into_changes());
+        memory
+    }
+
+    #[tokio::test]
+    async fn an_index_of_the_first_format_is_rebuilt() {
+        let (dir, state) = (tempfile::tempdir().unwrap(), state_with_message("at six ⏰"));
+        let now = progress(&state, SpaceId::MAIN).unwrap();
+        // The old index claims to be complete, and does not have the emoji.
+        let (epoch, revision) = (now.epoch.0, now.revision.0);
+        let mark = serde_json::json!({"format": 1, "owner": "o", "epoch": epoch, "revision": revision, "unread": null});
+        let old = Arc::new(Index::open(IndexDirectory::open(dir.path()).unwrap()).unwrap());
+        Writer::new(old).unwrap().commit(&mark.to_string()).unwrap();
+
+        let indexer = SearchIndexer::start(Options::new(dir.path().to_owned(), "o".to_owned()), state).unwrap();
+        let (search, deadline) = (indexer.search(), Instant::now() + Duration::from_secs(60));
+        while !search.status().is_built {
+            assert!(Instant::now() < deadline, "the index was not built");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        let request = Request {
+            wanted: SearchQuery::parse("⏰"),
+            scope: Scope {
+                caller: UserId::ROOT,
+                rooms: None,
+                sender: None,
+            },
+            sent_at_ms: 0..u64::MAX,
+            order: Order::Best,
+            below: None,
+            limit: 5,
+        };
+        let position = Position::after(now.epoch, SpaceId::MAIN, now.revision);
+        assert_eq!(
+            search.suggest(request, position, deadline).await.unwrap().ranks.len(),
+            1
+        );
+    }
+}

@@ -5,14 +5,18 @@
 //! tantivy.
 //!
 //! Start reading at `handle` (how a search runs) and `indexer` (how the index stays up to date). `words` defines how a
-//! text is split into words.
+//! text is split into words, and `folding` which spellings count as the same word.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod blocks;
 mod deletions;
 mod directory;
+mod folding;
 mod handle;
 mod index;
 mod indexer;
+mod prefix;
 mod query;
 mod ranking;
 mod released;

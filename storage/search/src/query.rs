@@ -7,17 +7,22 @@ use tantivy::tokenizer::Token;
 use crate::words::words;
 
 const QUOTES: [char; 9] = ['"', '“', '”', '„', '«', '»', '「', '」', '\u{ff02}'];
-/// Characters that count as spaces outside quotes. HTML forms encode a space as `+`.
+/// Characters that count as spaces outside quotes, unless they are part of a word. HTML forms encode a space as `+`.
 const SEPARATORS: [char; 4] = ['+', ',', '\u{ff0c}', '、'];
 const EXCERPT_CHARS: usize = 200;
 /// The number of characters before the first match that the excerpt of a long text shows.
 const LEAD_CHARS: usize = 40;
 
-/// A list of words, each with its position relative to the first. Never empty.
-pub(crate) type Phrase = Vec<(usize, String)>;
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Phrase {
+    /// The words, each with its position relative to the first. Never empty.
+    pub(crate) words: Vec<(usize, String)>,
+    /// Whether the last word matches every word that begins with it.
+    pub(crate) is_prefix: bool,
+}
 
 /// A parsed query. A message matches if it contains all phrases. A phrase is the text in quotes or between spaces:
-/// `tea`, `apt-get`, `北京`.
+/// `tea`, `apt-get`, `北京`, `C++`. With `*` after it, the phrase's last word matches by its beginning.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SearchQuery {
     pub(crate) phrases: Vec<Phrase>,
@@ -36,12 +41,17 @@ impl SearchQuery {
         let mut phrases = Vec::new();
         for (number, stretch) in query.split(QUOTES).enumerate() {
             let is_quoted = number % 2 == 1;
-            for piece in stretch.split(|c: char| !is_quoted && (c.is_whitespace() || SEPARATORS.contains(&c))) {
-                let phrase: Phrase = words(piece)
-                    .into_iter()
-                    .map(|word| (word.position, word.text))
-                    .collect();
-                if !phrase.is_empty() && !phrases.contains(&phrase) {
+            let is_joined = |one: &Token, next: &Token| {
+                let between = &stretch[one.offset_to..next.offset_from];
+                is_quoted || !between.contains(|c: char| c.is_whitespace() || SEPARATORS.contains(&c))
+            };
+            for run in words(stretch).chunk_by(is_joined) {
+                let relative = |word: &Token| (word.position - run[0].position, word.text.clone());
+                let phrase = Phrase {
+                    words: run.iter().map(relative).collect(),
+                    is_prefix: stretch[run[run.len() - 1].offset_to..].starts_with(['*', '\u{ff0a}']),
+                };
+                if !phrases.contains(&phrase) {
                     phrases.push(phrase);
                 }
             }
@@ -86,7 +96,7 @@ impl SearchQuery {
         let words = words(text);
         let mut matches = Vec::new();
         for phrase in &self.phrases {
-            let runs = words.windows(phrase.len()).filter(|run| is_phrase(run, phrase));
+            let runs = words.windows(phrase.words.len()).filter(|run| is_phrase(run, phrase));
             let mut found = runs.map(|run| run[0].offset_from..run[run.len() - 1].offset_to);
             matches.push(found.next()?);
             matches.extend(found.take(EXCERPT_CHARS));
@@ -97,8 +107,12 @@ impl SearchQuery {
 }
 
 fn is_phrase(run: &[Token], phrase: &Phrase) -> bool {
-    let mut pairs = run.iter().zip(phrase);
-    pairs.all(|(word, (distance, wanted))| word.text == *wanted && word.position == run[0].position + distance)
+    let mut pairs = run.iter().zip(&phrase.words).enumerate();
+    pairs.all(|(index, (word, (distance, wanted)))| {
+        let is_prefix = phrase.is_prefix && index == run.len() - 1;
+        word.position == run[0].position + distance
+            && (word.text == *wanted || (is_prefix && word.text.starts_with(wanted)))
+    })
 }
 
 fn excerpt_range(text: &str, first: usize) -> Range<usize> {

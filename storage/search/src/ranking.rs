@@ -12,6 +12,7 @@ use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
 
 use crate::index::{COLUMNS, WORDS};
+use crate::prefix;
 use crate::query::SearchQuery;
 
 /// The maximum number of query words that are looked up in the index, as each costs memory and time. Further words are
@@ -55,48 +56,63 @@ pub struct Suggestions {
 }
 
 pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> tantivy::Result<Suggestions> {
-    let weights = weights(searcher, request)?;
+    let lookups = lookups(searcher, request)?;
     let (mut best, mut complete) = (BinaryHeap::new(), true);
     // Start with the small segments. They mostly hold new messages, so later segments seldom displace their results.
     for segment in searcher.segment_readers().iter().rev() {
-        complete = complete && Instant::now() < until && collect(segment, &weights, request, until, &mut best)?;
+        complete = complete && Instant::now() < until && collect(segment, &lookups, request, until, &mut best)?;
     }
     let ranks = best.into_sorted_vec().into_iter().map(|Reverse(rank)| rank).collect();
     Ok(Suggestions { ranks, complete })
 }
 
-/// Returns one tantivy `Weight` for each phrase of the query.
-fn weights(searcher: &Searcher, request: &Request) -> tantivy::Result<Vec<Box<dyn Weight>>> {
+/// How the index is asked for one phrase of the query.
+enum Lookup<'a> {
+    Whole(Box<dyn Weight>),
+    Prefix(&'a [(usize, String)]),
+}
+
+fn lookups<'a>(searcher: &Searcher, request: &'a Request) -> tantivy::Result<Vec<Lookup<'a>>> {
     let scoring = match request.order {
         Order::Best => EnableScoring::enabled_from_statistics_provider(&FixedStatistics, searcher),
         Order::Newest => EnableScoring::disabled_from_searcher(searcher),
     };
-    let (mut weights, mut left) = (Vec::new(), WORDS_LOOKED_UP_MAX);
+    let (mut lookups, mut left) = (Vec::new(), WORDS_LOOKED_UP_MAX);
     for phrase in &request.wanted.phrases {
-        let words = phrase.iter().take(left);
-        let terms: Vec<_> = words
-            .map(|(at, word)| (*at, Term::from_field_text(WORDS, word)))
-            .collect();
-        left -= terms.len();
-        weights.push(match terms.as_slice() {
+        let words = &phrase.words[..left.min(phrase.words.len())];
+        left -= words.len();
+        let term = |word: &str| Term::from_field_text(WORDS, word);
+        lookups.push(match words {
             [] => break,
-            [(_, term)] => TermQuery::new(term.clone(), IndexRecordOption::WithFreqs).weight(scoring)?,
-            _ => PhraseQuery::new_with_offset(terms).weight(scoring)?,
+            _ if phrase.is_prefix && words.len() == phrase.words.len() => Lookup::Prefix(words),
+            [(_, word)] => Lookup::Whole(TermQuery::new(term(word), IndexRecordOption::WithFreqs).weight(scoring)?),
+            _ => {
+                let terms = words.iter().map(|(at, word)| (*at, term(word))).collect();
+                Lookup::Whole(PhraseQuery::new_with_offset(terms).weight(scoring)?)
+            }
         });
     }
-    Ok(weights)
+    Ok(lookups)
 }
 
 /// Adds the matches in `segment` to `best`. Returns `false` if it ran out of time.
 fn collect(
     segment: &SegmentReader,
-    weights: &[Box<dyn Weight>],
+    lookups: &[Lookup<'_>],
     request: &Request,
     until: Instant,
     best: &mut BinaryHeap<Reverse<Rank>>,
 ) -> tantivy::Result<bool> {
-    let phrases = weights.iter().map(|weight| weight.scorer(segment, 1.0));
-    let mut phrases = phrases.collect::<tantivy::Result<Vec<_>>>()?;
+    let mut phrases = Vec::new();
+    for lookup in lookups {
+        phrases.push(match lookup {
+            Lookup::Whole(weight) => weight.scorer(segment, 1.0)?,
+            Lookup::Prefix(words) => match prefix::scorer(segment, words, until)? {
+                Some(scorer) => scorer,
+                None => return Ok(false),
+            },
+        });
+    }
     phrases.sort_by_key(|phrase| phrase.size_hint());
     let Some(mut doc) = next_common_doc(&mut phrases) else {
         return Ok(true);

@@ -13,13 +13,14 @@ use crate::terminal::output::{Output, escape_name, escape_text};
 const EXAMPLES: &str = "Examples:
   quorate search green tea --as ada          both words, in the rooms that ada is a member of
   quorate search '\"green tea\"' --room lobby  the exact phrase
+  quorate search 'invoic*'                   words that begin with invoic
   quorate search 龙井 --sender bob --after 2026-01-01T00:00:00Z --order newest
   quorate history lobby --around 17          show the messages around a result";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Search {
-    /// Whole words that must all occur in a message; case and accents are ignored
+    /// Words that must all occur in a message or in the names of its files; case and accents are ignored
     #[arg(required = true)]
     words: Vec<String>,
     /// Search only this room [default: your rooms; for root, all rooms]

@@ -33,7 +33,8 @@ const PARAMETERS: [Parameter; 6] = [
     Parameter::required(
         "q",
         || json!({"type": "string", "minLength": 1, "maxLength": QUERY_CHARS_MAX, "examples": ["tea"]}),
-        "Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes.",
+        "Words that a message must all contain, in its text or in the names of its files. Case and accents are \
+         ignored. Put a phrase in double quotes. `word*` finds words by their beginning.",
     ),
     Parameter::optional(
         "room",

@@ -76,6 +76,7 @@ impl TypedQuery for GetScope {
 }
 
 /// Returns the first `limit` suggested messages that the caller may read and whose current text matches `find`.
+/// If the text alone does not match, `find` gets it again, followed by the names of the message's files.
 pub struct GetHits<F> {
     pub suggested: Vec<MessageId>,
     pub limit: usize,
@@ -128,7 +129,13 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
                 continue;
             };
             bytes += row.text.iter().chain(&row.attributes).map(String::len).sum::<usize>();
-            let Some(found) = row.text.as_deref().and_then(&self.find) else {
+            let Some(text) = &row.text else { continue };
+            let with_files = match (texts::file_names(&row.files.0)?, text.is_empty()) {
+                (names, _) if names.is_empty() => None,
+                (names, true) => Some(names),
+                (names, false) => Some(format!("{text}\n{names}")),
+            };
+            let Some(found) = (self.find)(text).or_else(|| (self.find)(&with_files?)) else {
                 continue;
             };
             if hits.len() == self.limit {

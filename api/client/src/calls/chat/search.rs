@@ -12,7 +12,8 @@ use crate::wire::Message;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SearchQuery {
-    /// The words that a message must all contain. Words in double quotes must appear as a phrase.
+    /// The words that a message must all contain, in its text or in the names of its files. Words in double quotes
+    /// must appear as a phrase. `word*` finds words by their beginning.
     pub text: String,
     /// The room to search. `None` searches all rooms of which the caller is a member.
     pub room: Option<String>,

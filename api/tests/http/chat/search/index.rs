@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_api::Replica;
@@ -16,6 +17,17 @@ use super::{NOTHING, ask, change, found, marked, say_all, until};
 use crate::harness::Node;
 
 const ANY: u64 = u64::MAX;
+
+/// Returns whether a file in `dir` has the Cyrillic `letters`. The index's dictionary stores a word backwards, with an
+/// extra byte after each byte that is uncommon in English.
+pub(super) fn is_on_disk(dir: impl AsRef<Path>, letters: &str) -> bool {
+    let word: Vec<u8> = letters.bytes().rev().collect();
+    let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
+    files.any(|file| {
+        let bytes = fs::read(file.path()).unwrap_or_default();
+        bytes.windows(2 * word.len()).any(|run| run.iter().step_by(2).eq(&word))
+    })
+}
 
 #[tokio::test]
 async fn removed_text_is_not_found_even_before_the_index_catches_up() {
@@ -138,15 +150,7 @@ async fn redacted_words_leave_the_disk_though_nobody_searches() {
     let index = node.replica.index(ANY, |options| {
         (options.behind_max, options.scrub_every) = Default::default()
     });
-    // The index's dictionary stores a word backwards, with an extra byte after each byte that is uncommon in English.
-    let word: Vec<u8> = "арол".bytes().rev().collect();
-    let is_on_disk = || {
-        let mut files = fs::read_dir(index.dir()).into_iter().flatten().flatten();
-        files.any(|file| {
-            let bytes = fs::read(file.path()).unwrap_or_default();
-            bytes.windows(2 * word.len()).any(|run| run.iter().step_by(2).eq(&word))
-        })
-    };
+    let is_on_disk = || is_on_disk(index.dir(), "арол");
     until(async || is_on_disk()).await;
     change(&node, "DELETE", "rooms/hall/messages/1", json!({})).await;
     until(async || !is_on_disk()).await;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use crate::chat::files;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
@@ -25,6 +26,8 @@ pub struct Text<'a> {
     pub sent_at_ms: u64,
     /// `None` if the message is redacted.
     pub text: Option<&'a str>,
+    /// The names of the message's files, one on each line.
+    pub file_names: &'a str,
 }
 
 /// Calls `visit` for the first `limit` messages in the range. Returns the id at which to continue, or `None` at the
@@ -49,12 +52,19 @@ pub fn texts(
             sender: row.sender,
             sent_at_ms: row.sent_at_ms,
             text: row.text,
+            file_names: &file_names(row.files.0)?,
         });
         seen += 1;
         next = Some((room, Seq(seq.0 + 1)));
         Ok(())
     })?;
     Ok(next.filter(|_| seen == limit))
+}
+
+/// Returns the names in a message's packed list of files, one on each line. A deleted file has no name.
+pub(super) fn file_names(packed: &[u8]) -> Result<String, Fatal> {
+    let names = files::unpack(packed)?.into_iter().filter_map(|file| file.name);
+    Ok(names.collect::<Vec<_>>().join("\n"))
 }
 
 /// Returns the lowest seq that the room may still have, or the largest possible seq for a deleted room.
