@@ -17,6 +17,7 @@ use crate::checks::Checks;
 use crate::config::{ApiConfig, Limits};
 use crate::files::Files;
 use crate::metrics::Metrics;
+use crate::name_search::NameIndexes;
 use crate::outgoing::Outgoing;
 use crate::push::{self, Push};
 use crate::replica::SharedReplica;
@@ -46,6 +47,7 @@ pub struct Service {
     pub closing: CancellationToken,
     pub(crate) files: Files,
     pub(crate) checks: Checks,
+    pub(crate) name_indexes: NameIndexes,
     /// For each client protocol, the hub that distributes events to user feeds. The lock is held only to copy or extend
     /// the list.
     hubs: Mutex<Vec<Weak<Hub>>>,
@@ -89,6 +91,7 @@ impl Service {
             push: Arc::new(push),
             audit: Audit::new(Arc::clone(&replica), closing.clone()),
             files: Files::new(&limits),
+            name_indexes: NameIndexes::new(),
             hubs: Mutex::default(),
             checks,
             replica,

@@ -18,7 +18,7 @@ test("a guest finds the person who helps them, and is told when a quota is used 
   assert.equal(await page.locator("[aria-label='New room'], .avatar-picker, input[name=name]").count(), 0);
   await page.keyboard.press("Escape");
   const writeTo = async (user) => {
-    await page.locator("#find").fill(user);
+    await page.locator("#find").fill(user.slice(0, 3).toUpperCase());
     await page.getByRole("region", { name: "People" }).getByRole("button", { name: user }).click();
   };
   await writeTo("agent");

@@ -5,7 +5,8 @@
 //! tantivy.
 //!
 //! Start reading at `handle` (how a search runs) and `indexer` (how the index stays up to date). `words` defines how a
-//! text is split into words, and `folding` which spellings count as the same word.
+//! text is split into words, and `folding` which spellings count as the same word. `names` is a
+//! separate, small index of the names of users and rooms.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -16,6 +17,7 @@ mod folding;
 mod handle;
 mod index;
 mod indexer;
+mod names;
 mod prefix;
 mod query;
 mod ranking;
@@ -25,6 +27,7 @@ mod words;
 mod writer;
 
 pub use handle::{Busy, Options, Search, SearchIndexer, Source, Status};
+pub use names::{NameIndex, NameQuery};
 pub use query::{ExcerptPart, SearchQuery};
 pub use ranking::{Order, Rank, Request, Suggestions};
 #[doc(hidden)]

@@ -53,6 +53,26 @@ pub(crate) fn merge(target: Option<&str>, patch: &str) -> Result<String, String>
     Ok(merged)
 }
 
+/// Returns whether a canonical object has a string, number or boolean that reads as `pair` in the form `KEY:VALUE`. Both
+/// the key and the value may contain colons.
+pub(crate) fn has_pair(mut object: &str, pair: &str) -> bool {
+    while let Some(key) = take_key(&mut object) {
+        let value = take_value(&mut object);
+        let Some(wanted) = pair.strip_prefix(&key).and_then(|rest| rest.strip_prefix(':')) else {
+            continue;
+        };
+        let is_equal = match value.as_bytes().first() {
+            Some(b'"') => serde_json::from_str::<String>(value).is_ok_and(|text| text == wanted),
+            Some(b'{' | b'[' | b'n') => false,
+            _ => value == wanted,
+        };
+        if is_equal {
+            return true;
+        }
+    }
+    false
+}
+
 /// Consumes one object from the start of each text and merges them in one pass. Their keys must be sorted. The parser
 /// limits the nesting, which bounds the recursion.
 fn merge_objects(target: &mut &str, patch: &mut &str, out: &mut String) {

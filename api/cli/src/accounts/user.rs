@@ -17,6 +17,7 @@ const EXAMPLES: &str = "Examples:
   quorate user create alice --display-name 'Alice L.' --email alice@example.org
   quorate user create bob --password-stdin <bob.txt
   quorate user update alice --attributes '{\"team\": \"blue\", \"old\": null}'
+  quorate user list ali
   quorate user list --output json";
 
 const ERASE: &str = "\
@@ -67,8 +68,10 @@ pub enum User {
     },
     /// Show a user
     Show { user: String },
-    /// List users, sorted by name
+    /// List users, sorted by name, or search for users
     List {
+        /// List only users for whom each of these words begins a word of the name or display name, best match first
+        words: Vec<String>,
         /// Maximum number of users to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
@@ -207,9 +210,12 @@ impl User {
                 show(&client.create_user(&new).await?, output)
             }
             User::Show { user } => show(&client.user(&user).await?, output),
-            User::List { limit } => {
+            User::List { words, limit } => {
                 let page = async |limit, cursor: Option<String>| {
-                    let page = client.users(limit, cursor.as_deref()).await?;
+                    let page = match words.is_empty() {
+                        true => client.users(limit, cursor.as_deref()).await?,
+                        false => client.search_users(&words.join(" "), limit, cursor.as_deref()).await?,
+                    };
                     Ok((page.users, page.next_cursor))
                 };
                 let users = pagination::all(limit, page).await?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Subcommand, ValueEnum};
 use quorate_client::Client;
-use quorate_client::wire::{self, Attributes, MemberList, NewRoom, RoomList};
+use quorate_client::wire::{self, Attributes, MemberList, NewRoom, RoomFilter, RoomList};
 use quorate_names::duration;
 use quorate_state_machine::names;
 use serde_json::Value;
@@ -20,6 +20,7 @@ const EXAMPLES: &str = "Examples:
   quorate room join lobby --as alice
   quorate room add ops carol --role moderator
   quorate room members ops
+  quorate room list --attribute order:1234
   quorate room update lobby --keep-days 90
   quorate room direct bob --as alice";
 
@@ -46,13 +47,21 @@ pub enum Room {
     Show { room: String },
     /// List your rooms, sorted by name; for root (the administrator), list all rooms
     List {
+        /// List only rooms for which each of these words begins a word of the name or title
+        words: Vec<String>,
+        /// List only rooms with this attribute; admins search all rooms for it
+        #[arg(long, value_name = "KEY:VALUE")]
+        attribute: Option<String>,
+        /// List all rooms, not only yours (admins only)
+        #[arg(long)]
+        all: bool,
         /// Maximum number of rooms to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
     /// List rooms that anybody may join
     Find {
-        /// List only rooms whose name or title contains this text
+        /// List only rooms whose name or title contains this text, or words that begin with its words
         words: Option<String>,
     },
     /// Show your direct-message room with a user, and create it if it does not exist
@@ -174,9 +183,17 @@ impl Room {
                 show(&client.create_room(&new).await?, output)
             }
             Room::Show { room } => show(&client.room(&room).await?, output),
-            Room::List { limit } => {
+            Room::List {
+                words,
+                attribute,
+                all,
+                limit,
+            } => {
+                let mut filter = RoomFilter::default();
+                filter.words = (!words.is_empty()).then(|| words.join(" "));
+                (filter.attribute, filter.all) = (attribute, all.then_some(true));
                 let page = async |limit, cursor: Option<String>| {
-                    let page = client.rooms(limit, cursor.as_deref()).await?;
+                    let page = client.filter_rooms(&filter, limit, cursor.as_deref()).await?;
                     Ok((page.rooms, page.next_cursor))
                 };
                 list(pagination::all(limit, page).await?, output)

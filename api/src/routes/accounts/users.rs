@@ -16,7 +16,7 @@ use quorate_state_machine::engine::query::TypedQuery;
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{
-    Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, UserId, UserRole, fields,
+    Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, User, UserId, UserRole, fields,
 };
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -31,6 +31,7 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, WriteIntent};
 use crate::http::{checks, credentials, headers};
 use crate::render::views;
+use crate::routes::chat::name_search;
 use crate::routes::{Table, page_params, with_next_link};
 
 const LIST: List = List('u');
@@ -46,6 +47,12 @@ const ID: Parameter = Parameter::repeated(
     "id",
     || json!({"type": "array", "maxItems": USER_LOOKUP_MAX, "items": {"type": "integer", "minimum": 0}}),
     "A user id to look up. Works like `name`, and can be combined with it.",
+);
+const SEARCH_TEXT: Parameter = Parameter::optional(
+    "q",
+    || json!({"type": "string", "maxLength": 256}),
+    "Only users for whom each of these words begins a word of their name or display name. Case and accents are \
+     ignored, and the best matches come first.",
 );
 
 const ERASE: Parameter = Parameter::optional(
@@ -77,9 +84,9 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
             create,
         )
         .add(
-            Operation::read(all, "listUsers", "List the users, or look them up by name or id")
+            Operation::read(all, "listUsers", "List or search the users, or look them up by name or id")
                 .list::<wire::UserList>()
-                .query(&[NAME, ID]),
+                .query(&[NAME, ID, SEARCH_TEXT]),
             list,
         )
         .add(
@@ -163,21 +170,35 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     if params.all("name").chain(params.all("id")).next().is_some() {
         return find(&call, &params).await;
     }
+    if let Some(text) = params.get(SEARCH_TEXT.name).filter(|text| !text.is_empty()) {
+        let read = name_search::users(&call, &params, text).await?;
+        let ListPage { items, next } = read.answer;
+        let next_cursor = next.and_then(name_search::user_cursor);
+        return Ok(page(&call, &params, items, next_cursor).with_position(read.position));
+    }
     let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListUsers { after, limit }).await?;
     let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    Ok(page(&call, &params, items, next_cursor).with_position(read.position))
+}
+
+fn page(call: &Call, params: &Params, users: Vec<User>, next_cursor: Option<String>) -> Response {
     let list = Object::default()
-        .list("users", items.into_iter().map(views::user))
+        .list("users", users.into_iter().map(views::user))
         .optional("next_cursor", next_cursor.as_ref());
-    let response = reply::object(StatusCode::OK, list).with_position(read.position);
-    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
+    with_next_link(
+        reply::object(StatusCode::OK, list),
+        call,
+        params,
+        next_cursor.as_deref(),
+    )
 }
 
 async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
-    if params.get("limit").or(params.get("cursor")).is_some() {
-        let detail = "the query parameters `limit` and `cursor` cannot be combined with `name` or `id`";
+    if ["q", "limit", "cursor"].iter().any(|name| params.get(name).is_some()) {
+        let detail = "the query parameters `q`, `limit` and `cursor` cannot be combined with `name` or `id`";
         return Err(Problem::bad_request(detail));
     }
     let wanted = FindUsers {

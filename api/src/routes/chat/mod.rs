@@ -6,6 +6,7 @@ mod files;
 mod members;
 mod messages;
 mod moderation;
+pub(super) mod name_search;
 pub(super) mod notifications;
 mod people;
 mod pins;

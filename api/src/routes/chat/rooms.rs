@@ -4,15 +4,17 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::chat::posting::UpdatePosting;
+use quorate_state_machine::chat::search::FilterRooms;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::entity::Senders;
 use quorate_state_machine::moderation::retention;
 use quorate_state_machine::{
-    Code, CreateRoom, DeleteRoom, FindRooms, GetRoom, Join, ListPage, ListRooms, RoomKind, UpdateRoom, fields,
+    Code, CreateRoom, DeleteRoom, GetRoom, Join, ListPage, ListRooms, RoomKind, UpdateRoom, fields,
 };
 use serde_json::json;
 
+use super::name_search;
 use crate::http::cursor::{self, List};
 use crate::http::json::{Object, RetentionPatch, RoomPatch, bodies, patch as field};
 use crate::http::operation::{Operation, Parameter};
@@ -26,7 +28,7 @@ use crate::routes::{Table, page_params, with_next_link};
 const LIST: List = List('r');
 const ALL_ROOMS: Parameter = Parameter::optional(
     "all",
-    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    || json!({"type": "string", "enum": ["true", "false"]}),
     "If `true`, list all rooms, not only the caller's. For admins.",
 );
 
@@ -38,7 +40,15 @@ const PUBLIC: Parameter = Parameter::optional(
 const SEARCH_TEXT: Parameter = Parameter::optional(
     "q",
     || json!({"type": "string", "maxLength": 256}),
-    "With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`.",
+    "Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. \
+     With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`.",
+);
+const ATTRIBUTE_CHARS_MAX: usize = 1024;
+const ATTRIBUTE: Parameter = Parameter::optional(
+    "attribute",
+    || json!({"type": "string", "maxLength": ATTRIBUTE_CHARS_MAX, "pattern": ":", "examples": ["order:1234"]}),
+    "`KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it \
+     searches all rooms unless `all=false` is given. A short page may have a `next_cursor`.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -59,7 +69,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::read(ALL, "listRooms", "List the caller's rooms")
                 .description("Root gets all rooms.")
                 .list::<wire::RoomList>()
-                .query(&[ALL_ROOMS, PUBLIC, SEARCH_TEXT])
+                .query(&[ALL_ROOMS, PUBLIC, SEARCH_TEXT, ATTRIBUTE])
                 .errors(&[Code::Forbidden]),
             list,
         )
@@ -119,16 +129,28 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
     let (all, is_public) = (params.flag(ALL_ROOMS.name)?, params.flag(PUBLIC.name)?);
-    let wanted = params.get(SEARCH_TEXT.name).unwrap_or_default().to_owned();
-    if !is_public && !wanted.is_empty() || is_public && all {
+    let text = params.get(SEARCH_TEXT.name).unwrap_or_default();
+    let (query, attribute) = (name_search::parse(text)?, params.get(ATTRIBUTE.name));
+    if attribute.is_some_and(|pair| !pair.contains(':') || pair.chars().count() > ATTRIBUTE_CHARS_MAX) {
+        return Err(Problem::bad_request(format!(
+            "`attribute` must have the form KEY:VALUE, and at most {ATTRIBUTE_CHARS_MAX} characters"
+        )));
+    }
+    if is_public && (all || attribute.is_some()) {
         return Err(Problem::bad_request(
-            "the query parameter `q` requires `public=true`, and `all=true` cannot be combined with either \
-             of them",
+            "`public=true` cannot be combined with `all=true` or `attribute`",
         ));
     }
-    let read = match is_public {
-        true => call.read(intent, FindRooms { wanted, after, limit }).await?,
-        false => call.read(intent, ListRooms { all, after, limit }).await?,
+    let read = if is_public {
+        name_search::open_rooms(&call, intent, query, after, limit).await?
+    } else if text.is_empty() && attribute.is_none() {
+        call.read(intent, ListRooms { all, after, limit }).await?
+    } else {
+        let is_wanted = |name: &str, title: &str| text.is_empty() || query.matches(name, title);
+        let mut filter = FilterRooms::new(ListRooms { all, after, limit }, is_wanted);
+        filter.all_for_admins = attribute.is_some() && params.get(ALL_ROOMS.name).is_none();
+        filter.attribute = attribute.map(str::to_owned);
+        call.read(intent, filter).await?
     };
     let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|last| cursor::encode(LIST, &last));

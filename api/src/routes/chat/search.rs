@@ -24,7 +24,7 @@ use crate::render::time::parse_ms;
 use crate::routes::{Table, page_params, with_next_link};
 
 const LIST: List = List('s');
-const QUERY_CHARS_MAX: usize = 256;
+pub(super) const QUERY_CHARS_MAX: usize = 256;
 /// The number of extra suggestions to request beyond the page size, because some messages may have been changed or
 /// removed since they were indexed.
 const EXTRA_SUGGESTIONS: usize = 100;

@@ -1,6 +1,7 @@
 //! Tests search: matching, permissions and the order of results.
 
 mod index;
+mod names;
 mod typing;
 
 use std::time::Duration;

@@ -60,7 +60,7 @@ fn no_route(route: &Route) -> Vec<Case> {
 }
 
 fn query(route: &Route) -> Vec<Case> {
-    let sound = &route.valid;
+    let (sound, long) = (&route.valid, "x".repeat(257));
     let mut cases = vec![bad(sound.clone().query("nonsense=1")).with_detail("nonsense")];
     cases.push(bad(sound.clone().query("%zz=1")));
     for (_, name) in route.parameters.iter().filter(|(location, _)| *location == "query") {
@@ -82,7 +82,8 @@ fn query(route: &Route) -> Vec<Case> {
             "position" => &["x", "1.1", "1.1.x", ""],
             "order" => &["oldest", ""],
             "q" if route.pattern == "/v1/search" => &[""],
-            "q" => &["tea"],
+            "q" => &[long.as_str()],
+            "attribute" => &["tea", ""],
             "issuer" | "subject" | "reason" => &[""],
             "prefix" => &["%ff"],
             "wait_ms" => &["x", "-1", "60001", ""],

@@ -40,6 +40,8 @@ const ROOMS: [&str; 3] = ["case", "direct:2:9", "direct:1:9"];
 /// Requests that name gus, the room or the file outside their path.
 const MORE: &str = r#"
 200 ann GET    /v1/users?name=gus&id=9
+200 ann GET    /v1/users?q=gus
+200 ann GET    /v1/rooms?q=gus
 200 ann GET    /v1/presence?name=gus
 200 ann GET    /v1/sessions?user=gus
 200 ann DELETE /v1/sessions/1?user=gus

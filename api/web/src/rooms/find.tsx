@@ -13,7 +13,7 @@ import { t } from "../texts.js";
 /** The search starts once the user has stopped typing for this long. */
 const PAUSE_MS = 200;
 const FOUND_MAX = 20;
-/** The maximum number of pages to request. Nodes scan a limited number of rooms per page, so a page may be empty. */
+/** The maximum number of pages to request. A page may have only rooms that the user has joined. */
 const PAGES_MAX = 20;
 
 interface Found {
@@ -21,11 +21,12 @@ interface Found {
   readonly people: readonly User[];
 }
 
-/** Finds rooms that the user could join, and the user with exactly this name. */
+/** Finds rooms that the user could join, and people by the beginnings of their names. */
 async function find(text: string, signal: AbortSignal): Promise<Found> {
   const rooms: RoomInfo[] = [];
-  const named = text === "" ? undefined : chat.quorate.get("/v1/users", { query: { name: [text] }, signal });
-  // Text that is not a valid user name causes an error. Treat that as no match.
+  const named =
+    text === "" ? undefined : chat.quorate.get("/v1/users", { query: { q: text, limit: FOUND_MAX }, signal });
+  // If this request fails, the user still gets the rooms.
   const people = named?.then(({ users }) => users).catch(() => []);
   let cursor: string | undefined;
   for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {

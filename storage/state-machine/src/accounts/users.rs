@@ -309,7 +309,7 @@ impl TypedQuery for FindUsers {
 }
 
 /// Renders a user for the caller. Only that user and admins see the e-mail address.
-fn render(row: UserRow, id: UserId, who: &AuthenticatedCaller) -> User {
+pub(crate) fn render(row: UserRow, id: UserId, who: &AuthenticatedCaller) -> User {
     let mut user = row.entity(id);
     if !who.is_admin() && who.id != id {
         user.email = None;

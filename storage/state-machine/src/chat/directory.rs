@@ -16,6 +16,8 @@ const ROWS_PER_SCAN: usize = 1000;
 const QUERY_BYTES_MAX: usize = 256;
 
 /// Searches the rooms that any user may join. Results are ordered by name. For all users.
+///
+/// The API uses [`crate::chat::search::GetSuggestedRooms`] instead, because this query's cursor can name a private room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FindRooms {
     /// The text to find in a room's name or title, ignoring case.

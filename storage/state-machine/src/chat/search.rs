@@ -1,11 +1,17 @@
 //! The queries behind full-text search. The search index only suggests messages. These queries check that the caller
-//! may read them, and match their current text.
+//! may read them, and match their current text. `users` and `rooms` do the same for searches of names.
 
+mod name_changes;
+mod rooms;
 mod texts;
+mod users;
 
 use std::collections::BTreeSet;
 
+pub use self::name_changes::{GetNameChanges, NameChanges, NameList, NameProgress, Names};
+pub use self::rooms::{FilterRooms, GetSuggestedRooms};
 pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
+pub use self::users::{GetSuggestedUsers, NameMatch};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::refusal::Refusal;

@@ -146,6 +146,11 @@ pub(crate) struct RoomRow {
 }
 
 impl RoomRow {
+    /// Returns whether anybody may join the room.
+    pub(crate) fn is_open(&self) -> bool {
+        is_open(self.kind, self.join.0)
+    }
+
     pub(crate) fn entity(self, id: RoomId, tail: &RoomTailRow) -> Room {
         Room {
             room: self.name,
@@ -194,11 +199,12 @@ pub(crate) struct RoomNameRow {
 impl RoomNameRow {
     /// Returns whether anybody may join.
     pub(crate) fn is_open(&self) -> bool {
-        match self.join.0 {
-            Some(join) => join == Join::Open,
-            None => self.kind == RoomKind::Public,
-        }
+        is_open(self.kind, self.join.0)
     }
+}
+
+fn is_open(kind: RoomKind, join: Option<Join>) -> bool {
+    join.map_or(kind == RoomKind::Public, |join| join == Join::Open)
 }
 
 /// The number of recent senders whose read receipts are kept in `RoomTailRow` instead of their member rows.

@@ -16,7 +16,7 @@ use crate::policy::{self, UserSearch};
 
 /// The number of each user's rooms in which a shared room is looked for. Two users who are both in more rooms may
 /// wrongly count as sharing none.
-const SHARED_ROOMS_SEARCHED_MAX: usize = 1000;
+pub(crate) const SHARED_ROOMS_SEARCHED_MAX: usize = 1000;
 /// The number of users that one command may name if each needs such a search.
 const SEARCHES_MAX: usize = 10;
 

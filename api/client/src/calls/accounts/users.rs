@@ -115,6 +115,17 @@ impl Client {
         self.read(list(path(&["users"])?, limit, cursor)).await
     }
 
+    /// Returns one page of the users for whom each of `words` begins a word of their name or display name. The best
+    /// matches come first.
+    pub async fn search_users(&self, words: &str, limit: u32, cursor: Option<&str>) -> Result<UserList, Error> {
+        let query = [
+            ("q", Some(words.to_owned())),
+            ("limit", Some(limit.to_string())),
+            ("cursor", cursor.map(str::to_owned)),
+        ];
+        self.read(with_query(path(&["users"])?, &query)).await
+    }
+
     /// Looks up users by name or id, at most 100 in total. Users that do not exist are left out.
     pub async fn find_users(&self, names: &[&str], ids: &[u64]) -> Result<Vec<User>, Error> {
         if names.is_empty() && ids.is_empty() {

@@ -121,6 +121,18 @@ pub struct RoomList {
 
 string_enum!(RoomKind { "public" => Public, "group" => Group, "direct" => Direct });
 
+/// Selects rooms for [`Client::filter_rooms`]. Start from `RoomFilter::default()`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RoomFilter {
+    /// Each of these words must begin a word of the room's name or title.
+    pub words: Option<String>,
+    /// `KEY:VALUE`, for a top-level attribute that is a string, a number or a boolean.
+    pub attribute: Option<String>,
+    /// Whether an admin searches all rooms or only their own. `None` means all if `attribute` is set.
+    pub all: Option<bool>,
+}
+
 impl Client {
     pub async fn create_room(&self, room: &NewRoom) -> Result<Room, Error> {
         self.write(Method::POST, path(&["rooms"])?, Some(json(room))).await
@@ -145,7 +157,19 @@ impl Client {
         self.read(with_query(path(&["rooms"])?, &query)).await
     }
 
-    /// Returns one page of the rooms that anyone may join and whose name or title contains `words`, sorted by name. A
+    /// Like `rooms`, but only those that pass the filter. A page can be empty and still have a `next_cursor`.
+    pub async fn filter_rooms(&self, filter: &RoomFilter, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
+        let query = [
+            ("q", filter.words.clone()),
+            ("attribute", filter.attribute.clone()),
+            ("all", filter.all.map(|all| all.to_string())),
+            ("limit", Some(limit.to_string())),
+            ("cursor", cursor.map(str::to_owned)),
+        ];
+        self.read(with_query(path(&["rooms"])?, &query)).await
+    }
+
+    /// Returns one page of the rooms that anyone may join and whose name or title matches `words`, sorted by name. A
     /// page can be empty and still have a `next_cursor`.
     pub async fn find_rooms(&self, words: &str, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
         let query = [

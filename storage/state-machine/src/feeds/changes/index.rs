@@ -80,9 +80,21 @@ pub(super) fn skip<V: View + ?Sized>(
     filter: &Filter,
     seen: Revision,
 ) -> Result<Option<Revision>, Fatal> {
-    let Some(kinds) = covered(read, filter, seen)? else {
+    match &filter.wanted.events {
+        Some(kinds) => skip_to(read, kinds, seen),
+        None => Ok(Some(seen)),
+    }
+}
+
+/// Like [`skip`], for a reader that wants these kinds of change.
+pub(crate) fn skip_to<'k, V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    kinds: impl IntoIterator<Item = &'k ChangeKind>,
+    seen: Revision,
+) -> Result<Option<Revision>, Fatal> {
+    if read.row(at::KindIndexStart {})?.is_none_or(|start| start.after > seen) {
         return Ok(Some(seen));
-    };
+    }
     let mut blocks = BTreeSet::new();
     for &kind in kinds {
         let from = key(kind, Revision(seen.0 + 1)).encode(read.space);

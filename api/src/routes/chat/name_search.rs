@@ -1,0 +1,90 @@
+//! Answers the searches in the lists of users and rooms. The node's index of names suggests matches, and the state
+//! decides which of them the caller may see.
+
+use quorate_search::{NameIndex, NameQuery};
+use quorate_service::dispatch::Read;
+use quorate_service::replica::Level;
+use quorate_state_machine::chat::search::{GetSuggestedRooms, GetSuggestedUsers, NameList, NameMatch};
+use quorate_state_machine::{GetPosition, ListPage, Room, User};
+
+use super::search::QUERY_CHARS_MAX;
+use crate::http::cursor::{self, List};
+use crate::http::params::Params;
+use crate::http::problem::Problem;
+use crate::http::request::{Call, ReadIntent};
+
+/// The letter of a cursor says how well the last user of the page matched.
+const CURSORS: [(NameMatch, List); 3] = [
+    (NameMatch::Name, List('N')),
+    (NameMatch::Words, List('W')),
+    (NameMatch::Beginnings, List('B')),
+];
+
+pub(in crate::routes) fn parse(text: &str) -> Result<NameQuery, Problem> {
+    match text.chars().count() <= QUERY_CHARS_MAX {
+        true => Ok(NameQuery::parse(text)),
+        false => Err(Problem::bad_request(format!(
+            "the search text `q` must have at most {QUERY_CHARS_MAX} characters"
+        ))),
+    }
+}
+
+/// Returns one page of the users that match `text`. [`user_cursor`] encodes its cursor.
+pub(in crate::routes) async fn users(
+    call: &Call,
+    params: &Params,
+    text: &str,
+) -> Result<Read<ListPage<User, (NameMatch, String)>>, Problem> {
+    let (query, limit) = (parse(text)?, params.limit()?);
+    let after = params.get("cursor").map(decode_user_cursor).transpose()?;
+    let search = move |index: &NameIndex| {
+        let after = after.as_ref().map(|(quality, name)| (*quality, name.as_str()));
+        let mut question = GetSuggestedUsers::new(index.best_first(&query, after), limit);
+        (question.is_short, question.has_cursor) = (query.is_short(), after.is_some());
+        question
+    };
+    let (intent, question) = suggest(call, call.read_intent(params)?, NameList::Users, search).await?;
+    call.read(intent, question).await
+}
+
+pub(in crate::routes) fn user_cursor((quality, name): (NameMatch, String)) -> Option<String> {
+    let (_, list) = CURSORS.iter().find(|(known, _)| *known == quality)?;
+    Some(cursor::encode(*list, &name))
+}
+
+fn decode_user_cursor(text: &str) -> Result<(NameMatch, String), Problem> {
+    let known = CURSORS.into_iter().find(|(_, list)| text.starts_with(list.0));
+    // Decoding refuses any other letter.
+    let (quality, list) = known.unwrap_or(CURSORS[0]);
+    Ok((quality, cursor::decode(list, text)?))
+}
+
+/// Returns one page of the rooms that anybody may join and that match `query`.
+pub(super) async fn open_rooms(
+    call: &Call,
+    intent: ReadIntent,
+    query: NameQuery,
+    after: Option<String>,
+    limit: u32,
+) -> Result<Read<ListPage<Room>>, Problem> {
+    let search = move |index: &NameIndex| GetSuggestedRooms::new(index.by_name(&query, after.as_deref()), limit);
+    let (intent, question) = suggest(call, intent, NameList::OpenRooms, search).await?;
+    call.read(intent, question).await
+}
+
+/// Searches an index that is as new as the request demands. Returns the intent for the read that checks the result.
+async fn suggest<T: Send + 'static>(
+    call: &Call,
+    mut intent: ReadIntent,
+    list: NameList,
+    search: impl FnOnce(&NameIndex) -> T + Send + 'static,
+) -> Result<(ReadIntent, T), Problem> {
+    let (position, deadline) = (
+        call.read(intent.clone(), GetPosition).await?.position,
+        intent.options.deadline,
+    );
+    let found = call.app.search_names(call, list, position, deadline, search).await?;
+    // A local read is enough, because the first read already waited for a state that is new enough.
+    intent.options.level = Level::Local;
+    Ok((intent, found))
+}
