@@ -6688,7 +6688,7 @@ var FOUND_MAX = 20;
 var PAGES_MAX = 20;
 async function find(text, signal) {
   const rooms = [];
-  const named = text === "" ? void 0 : chat.quorate.get("/v1/users", { query: { name: [text] }, signal });
+  const named = text === "" ? void 0 : chat.quorate.get("/v1/users", { query: { q: text, limit: FOUND_MAX }, signal });
   const people = named?.then(({ users }) => users).catch(() => []);
   let cursor;
   for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {

@@ -1880,7 +1880,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the users, or look them up by name or id */
+        /** List or search the users, or look them up by name or id */
         get: operations["listUsers"];
         put?: never;
         /**
@@ -4250,6 +4250,8 @@ export interface components {
         "query-around": number;
         /** @description Start at the first message that was sent at or after this time. */
         "query-at": string;
+        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. A short page may have a `next_cursor`. */
+        "query-attribute": string;
         /** @description Return the messages before this seq. */
         "query-before": number;
         /** @description Only messages sent before this time. */
@@ -4302,9 +4304,11 @@ export interface components {
         "query-presence": string[];
         /** @description If `true`, list the rooms that anybody may join. */
         "query-public": "true" | "false";
-        /** @description With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`. */
+        /** @description Only users for whom each of these words begins a word of their name or display name. Case and accents are ignored, and the best matches come first. */
         "query-q": string;
-        /** @description Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes. */
+        /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`. */
+        "query-q-of-listRooms": string;
+        /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `word*` finds words by their beginning. */
         "query-q-of-search": string;
         /** @description The reason for breaking the lock. It is reported to the holders. */
         "query-reason": string;
@@ -6277,8 +6281,10 @@ export interface operations {
                 all?: components["parameters"]["query-all"];
                 /** @description If `true`, list the rooms that anybody may join. */
                 public?: components["parameters"]["query-public"];
-                /** @description With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`. */
-                q?: components["parameters"]["query-q"];
+                /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`. */
+                q?: components["parameters"]["query-q-of-listRooms"];
+                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. A short page may have a `next_cursor`. */
+                attribute?: components["parameters"]["query-attribute"];
             };
             header?: never;
             path?: never;
@@ -7550,7 +7556,7 @@ export interface operations {
             query: {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes. */
+                /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `word*` finds words by their beginning. */
                 q: components["parameters"]["query-q-of-search"];
                 /** @description Search only this room. It can be any room that the caller may read. */
                 room?: components["parameters"]["query-room-of-search"];
@@ -7946,6 +7952,8 @@ export interface operations {
                 name?: components["parameters"]["query-name"];
                 /** @description A user id to look up. Works like `name`, and can be combined with it. */
                 id?: components["parameters"]["query-id"];
+                /** @description Only users for whom each of these words begins a word of their name or display name. Case and accents are ignored, and the best matches come first. */
+                q?: components["parameters"]["query-q"];
             };
             header?: never;
             path?: never;
