@@ -21,7 +21,7 @@ pub mod dispatch;
 pub mod error;
 pub mod files;
 pub mod metrics;
-mod name_search;
+pub mod name_search;
 pub mod outgoing;
 pub mod push;
 pub mod replica;

@@ -6,27 +6,53 @@ use std::time::Instant;
 
 use quorate_search::NameIndex;
 use quorate_state_machine::chat::search::{GetNameChanges, NameList};
-use quorate_state_machine::{Caller, Position};
+use quorate_state_machine::{Caller, Position, UserId};
 use tokio::sync::Mutex;
 
 use crate::Service;
+use crate::admission::fair_queue::FairQueue;
 use crate::context::Request;
 use crate::error::{Error, Kind};
 use crate::replica::Level;
 
-/// Each index runs one search at a time, which bounds the CPU time that searches take. The others wait in order, and
-/// are refused at their deadline.
+/// The number of searches that may wait for one index.
+const WAITING_MAX: usize = 256;
+
+/// What a request wants from an index of names.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub enum NameRead {
+    /// A search by this caller, which may read the whole index.
+    Search(NameList, UserId),
+    /// One page of all open rooms, which reads only that part of the index.
+    Directory,
+}
+
 pub(crate) struct NameIndexes {
-    users: Arc<Mutex<NameIndex>>,
-    open_rooms: Arc<Mutex<NameIndex>>,
+    users: SearchedIndex,
+    open_rooms: SearchedIndex,
+    /// A second index of the open rooms, so that listing them never waits for a search.
+    directory: Arc<Mutex<NameIndex>>,
+}
+
+/// An index that runs one search at a time, which bounds the CPU time that searches take. Callers take turns, and
+/// their searches are refused at their deadline.
+struct SearchedIndex {
+    index: Arc<Mutex<NameIndex>>,
+    queue: Arc<FairQueue<UserId>>,
 }
 
 impl NameIndexes {
     pub(crate) fn new() -> Self {
         let index = |list| Arc::new(Mutex::new(NameIndex::new(list)));
+        let searched = |list| SearchedIndex {
+            index: index(list),
+            queue: FairQueue::new(1, WAITING_MAX),
+        };
         Self {
-            users: index(NameList::Users),
-            open_rooms: index(NameList::OpenRooms),
+            users: searched(NameList::Users),
+            open_rooms: searched(NameList::OpenRooms),
+            directory: index(NameList::OpenRooms),
         }
     }
 }
@@ -39,16 +65,24 @@ impl Service {
     pub async fn search_names<T: Send + 'static>(
         &self,
         request: &dyn Request,
-        list: NameList,
+        read: NameRead,
         position: Position,
         deadline: Instant,
         search: impl FnOnce(&NameIndex) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let index = match list {
-            NameList::Users => &self.name_indexes.users,
-            _ => &self.name_indexes.open_rooms,
-        };
+        let busy = || Error::new(Kind::Overloaded, "this node is busy with searches of names: try again");
+        let indexes = &self.name_indexes;
         let work = async {
+            let (list, index, _permit) = match read {
+                NameRead::Directory => (NameList::OpenRooms, &indexes.directory, None),
+                NameRead::Search(list, caller) => {
+                    let SearchedIndex { index, queue } = match list {
+                        NameList::Users => &indexes.users,
+                        _ => &indexes.open_rooms,
+                    };
+                    (list, index, Some(queue.acquire(caller).await.ok_or_else(busy)?))
+                }
+            };
             let mut index = Arc::clone(index).lock_owned().await;
             while !index.progress().is_some_and(|progress| progress.has_reached(position)) {
                 let (step, path) = (GetNameChanges::new(list, index.progress()), request.path_and_query());
@@ -62,8 +96,9 @@ impl Service {
             }
             blocking(move || search(&index)).await
         };
-        let late = |_| Error::new(Kind::Overloaded, "this node is busy with searches of names: try again");
-        tokio::time::timeout_at(deadline.into(), work).await.map_err(late)?
+        tokio::time::timeout_at(deadline.into(), work)
+            .await
+            .map_err(|_| busy())?
     }
 }
 

@@ -15,13 +15,17 @@ pub(crate) struct Params {
 
 impl Params {
     /// Parses a query string. `+` is literal (RFC 3986) and not a space, so the UTC offset of a timestamp needs no
-    /// escaping.
+    /// escaping. The exception is the search text `q`, which forms send with `+` for a space.
     pub(crate) fn parse(query: Option<&str>, known: &[Parameter]) -> Result<Self, Problem> {
         let mut params = Self::default();
         for pair in query.unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let (Some(name), Some(value)) = (percent::decode(name.as_bytes()), percent::decode(value.as_bytes()))
-            else {
+            let name = percent::decode(name.as_bytes());
+            let value = match name.as_deref() {
+                Some("q") => percent::decode(value.replace('+', " ").as_bytes()),
+                _ => percent::decode(value.as_bytes()),
+            };
+            let (Some(name), Some(value)) = (name, value) else {
                 return Err(Problem::bad_request("the query is not percent-encoded UTF-8"));
             };
             let Some(parameter) = known.iter().find(|parameter| parameter.name == name) else {
@@ -136,6 +140,13 @@ mod tests {
         let params = Params::parse(Some("name=a&limit=1&name=b%26"), &known).unwrap();
         assert_eq!(params.all("name").collect::<Vec<_>>(), ["a", "b&"]);
         assert_eq!(params.all("id").count(), 0);
+    }
+
+    #[test]
+    fn a_plus_is_a_space_only_in_the_search_text() {
+        let known = ["q", "name"].map(|name| Parameter::optional(name, seq, ""));
+        let params = Params::parse(Some("q=c%2B%2B+b+&name=a+b"), &known).unwrap();
+        assert_eq!((params.get("q"), params.get("name")), (Some("c++ b "), Some("a+b")));
     }
 
     #[test]

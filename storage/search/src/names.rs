@@ -16,14 +16,14 @@ const INDEX_BYTES_MAX: usize = 256 << 20;
 const ENTRY_BYTES: usize = 140;
 /// Folding can make a text ten times longer. Words beyond this length are left out.
 const WORDS_BYTES_MAX: usize = 4 << 10;
-/// A query is short if none of its parts has this many characters.
-const LONG_QUERY_CHARS: usize = 3;
 
 /// A parsed query. Each of its parts must match the beginning of a word in a name or its title.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NameQuery {
     /// The query in lower case.
     text: String,
+    /// The query without the spaces around it, for comparison with whole names.
+    name: String,
     /// The words of each part, each with a space before and after it.
     parts: Vec<String>,
 }
@@ -34,14 +34,9 @@ impl NameQuery {
         let parts = phrases.map(|phrase| spaced(phrase.words.into_iter().map(|(_, word)| word)));
         Self {
             text: query.to_lowercase(),
+            name: lower_case(query.trim()).collect(),
             parts: parts.collect(),
         }
-    }
-
-    /// Returns whether the query has so few letters that a few such queries would find all names.
-    pub fn is_short(&self) -> bool {
-        let letters = |part: &String| part.chars().filter(|c| *c != ' ').count();
-        self.parts.iter().all(|part| letters(part) < LONG_QUERY_CHARS)
     }
 
     pub fn matches(&self, name: &str, title: &str) -> bool {
@@ -49,7 +44,7 @@ impl NameQuery {
     }
 
     fn quality(&self, name: &str, words: &str) -> Option<NameMatch> {
-        if name.eq_ignore_ascii_case(&self.text) {
+        if lower_case(name).eq(self.name.chars()) {
             return Some(NameMatch::Name);
         }
         let begins_word = |part: &String| words.contains(&part[..part.len() - 1]);
@@ -61,6 +56,10 @@ impl NameQuery {
             false => NameMatch::Beginnings,
         })
     }
+}
+
+fn lower_case(text: &str) -> impl Iterator<Item = char> {
+    text.chars().flat_map(char::to_lowercase)
 }
 
 fn spaced(words: impl Iterator<Item = String>) -> String {
@@ -162,14 +161,15 @@ impl NameIndex {
         found
     }
 
-    /// Returns the ids that match and follow `after`, ordered by name. An empty query matches all.
-    pub fn by_name(&self, query: &NameQuery, after: Option<&str>) -> Vec<u64> {
+    /// Returns the first `count` ids that match and follow `after`, ordered by name. An empty query matches all.
+    pub fn by_name(&self, query: &NameQuery, after: Option<&str>, count: usize) -> Vec<u64> {
         let later = self.entries.range((Arc::from(after.unwrap_or_default()), u64::MAX)..);
         later
             .filter(|((name, _), entry)| {
                 entry.text.contains(&query.text) || query.quality(name, &entry.words).is_some()
             })
             .map(|((_, id), _)| *id)
+            .take(count)
             .collect()
     }
 }

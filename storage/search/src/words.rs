@@ -131,7 +131,7 @@ impl Words<'_> {
                 rest.next();
                 "++"
             }
-            // Elsewhere a single `+` may be an encoded space.
+            // Elsewhere a single `+` only separates words, as in `a+b`.
             Some('+' | '\u{ff0b}') if is_one_letter && !rest.as_str().starts_with(char::is_alphanumeric) => "+",
             _ => return false,
         };

@@ -3,9 +3,10 @@
 
 use quorate_search::{NameIndex, NameQuery};
 use quorate_service::dispatch::Read;
+use quorate_service::name_search::NameRead;
 use quorate_service::replica::Level;
-use quorate_state_machine::chat::search::{GetSuggestedRooms, GetSuggestedUsers, NameList, NameMatch};
-use quorate_state_machine::{GetPosition, ListPage, Room, User};
+use quorate_state_machine::chat::search::{CheckNameSearch, GetSuggestedRooms, GetSuggestedUsers, NameList, NameMatch};
+use quorate_state_machine::{ListPage, Room, User};
 
 use super::search::QUERY_CHARS_MAX;
 use crate::http::cursor::{self, List};
@@ -13,6 +14,8 @@ use crate::http::params::Params;
 use crate::http::problem::Problem;
 use crate::http::request::{Call, ReadIntent};
 
+/// The number of rooms that are suggested beyond a page, because some may be closed before the state checks them.
+const EXTRA_ROOMS: usize = 1000;
 /// The letter of a cursor says how well the last user of the page matched.
 const CURSORS: [(NameMatch, List); 3] = [
     (NameMatch::Name, List('N')),
@@ -39,11 +42,9 @@ pub(in crate::routes) async fn users(
     let after = params.get("cursor").map(decode_user_cursor).transpose()?;
     let search = move |index: &NameIndex| {
         let after = after.as_ref().map(|(quality, name)| (*quality, name.as_str()));
-        let mut question = GetSuggestedUsers::new(index.best_first(&query, after), limit);
-        (question.is_short, question.has_cursor) = (query.is_short(), after.is_some());
-        question
+        GetSuggestedUsers::new(index.best_first(&query, after), limit)
     };
-    let (intent, question) = suggest(call, call.read_intent(params)?, NameList::Users, search).await?;
+    let (intent, question) = suggest(call, call.read_intent(params)?, NameList::Users, false, search).await?;
     call.read(intent, question).await
 }
 
@@ -59,16 +60,17 @@ fn decode_user_cursor(text: &str) -> Result<(NameMatch, String), Problem> {
     Ok((quality, cursor::decode(list, text)?))
 }
 
-/// Returns one page of the rooms that anybody may join and that match `query`.
+/// Returns one page of the rooms that anybody may join and that match `text`.
 pub(super) async fn open_rooms(
     call: &Call,
     intent: ReadIntent,
-    query: NameQuery,
+    text: &str,
     after: Option<String>,
     limit: u32,
 ) -> Result<Read<ListPage<Room>>, Problem> {
-    let search = move |index: &NameIndex| GetSuggestedRooms::new(index.by_name(&query, after.as_deref()), limit);
-    let (intent, question) = suggest(call, intent, NameList::OpenRooms, search).await?;
+    let (query, count) = (parse(text)?, limit as usize + EXTRA_ROOMS);
+    let search = move |index: &NameIndex| GetSuggestedRooms::new(index.by_name(&query, after.as_deref(), count), limit);
+    let (intent, question) = suggest(call, intent, NameList::OpenRooms, text.is_empty(), search).await?;
     call.read(intent, question).await
 }
 
@@ -77,13 +79,16 @@ async fn suggest<T: Send + 'static>(
     call: &Call,
     mut intent: ReadIntent,
     list: NameList,
+    is_directory: bool,
     search: impl FnOnce(&NameIndex) -> T + Send + 'static,
 ) -> Result<(ReadIntent, T), Problem> {
-    let (position, deadline) = (
-        call.read(intent.clone(), GetPosition).await?.position,
-        intent.options.deadline,
-    );
-    let found = call.app.search_names(call, list, position, deadline, search).await?;
+    let checked = call.read(intent.clone(), CheckNameSearch(list)).await?;
+    let read = match is_directory {
+        true => NameRead::Directory,
+        false => NameRead::Search(list, checked.answer),
+    };
+    let (position, deadline) = (checked.position, intent.options.deadline);
+    let found = call.app.search_names(call, read, position, deadline, search).await?;
     // A local read is enough, because the first read already waited for a state that is new enough.
     intent.options.level = Level::Local;
     Ok((intent, found))

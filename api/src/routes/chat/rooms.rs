@@ -142,7 +142,7 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
         ));
     }
     let read = if is_public {
-        name_search::open_rooms(&call, intent, query, after, limit).await?
+        name_search::open_rooms(&call, intent, text, after, limit).await?
     } else if text.is_empty() && attribute.is_none() {
         call.read(intent, ListRooms { all, after, limit }).await?
     } else {

@@ -21,9 +21,31 @@ use crate::entity::Message;
 use crate::feeds::overview::ListMemberships;
 use crate::ids::{RoomId, UserId};
 use crate::names;
+use crate::policy::enforce::Restriction;
 
 /// A page of results ends after this many bytes of text have been read.
 const READ_BYTES_MAX: usize = 1 << 20;
+
+/// Refuses a caller who may not search the list, before a node reads its index of names. Returns the caller's id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CheckNameSearch(pub NameList);
+
+impl TypedQuery for CheckNameSearch {
+    type Answer = UserId;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { who, .. }: &QueryContext<'_>) -> Result<UserId, Stop> {
+        Restriction::PublicRooms.unless(self.0 != NameList::OpenRooms || who.rights.public_rooms)?;
+        Ok(who.id)
+    }
+}
 
 /// Resolves the rooms and the sender to which a search is limited.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -77,6 +77,7 @@ async fn users_are_found_by_the_beginning_of_any_word_best_first() {
     for (query, expected) in [
         ("JERO", &["jk"][..]),
         ("oster jer", &["jk"]),
+        ("mary+j+", &["mary-jo.smith"]),
         ("@smi", &["mary-jo.smith"]),
         ("mary-j", &["mary-jo.smith"]),
         ("小明", &["wang"]),
@@ -150,21 +151,31 @@ async fn a_search_of_users_sees_every_earlier_change() {
 async fn in_a_community_a_search_does_not_list_all_users() {
     let node = Node::with_fixtures().await;
     add_members(&node, 0..30);
-    node.replica.apply_as_root([user("wu", "Li Me")]);
-    change(&node, "PUT", "rooms/den/members/member00029", json!({})).await;
-    let (_, cursor) = page(&node, "ann", "users?q=mem&limit=1").await;
+    node.replica.apply_as_root([user("Ōwu", "Li Me")]);
+    for name in ["member00028", "member00029"] {
+        change(&node, "PUT", &format!("rooms/den/members/{name}"), json!({})).await;
+    }
     change(&node, "PATCH", "policy", json!({"preset": "community"})).await;
 
-    let first = Vec::from_iter((0..20).map(member_name));
-    assert_eq!(page(&node, "ann", "users?q=mem&limit=500").await, (first, None));
-    assert_eq!(found(&node, "ann", "users?q=member00025").await, ["member00025"]);
-    // A short query finds whole words, and those who share a room.
-    assert_eq!(found(&node, "ann", "users?q=me").await, ["wu", "member00029"]);
-    assert_eq!(found(&node, "bob", "users?q=m s").await, NOTHING);
-    for query in [String::new(), format!("mem&cursor={}", cursor.unwrap())] {
-        let refused = ask(&node, "ann", "GET", &format!("/v1/users?q={query}"), Value::Null).await;
-        refused.problem(403, "forbidden");
+    // A user who shares no room is found only by the whole name.
+    for (query, expected) in [
+        ("mem&limit=1", &["member00028", "member00029"][..]),
+        ("somebody", &["member00028", "member00029"]),
+        ("member00025", &["member00025"]),
+        ("MEMBER00025+", &["member00025"]),
+        ("member0001", &[]),
+        ("Ōwu", &["Ōwu"]),
+        ("li me", &[]),
+    ] {
+        assert_eq!(
+            found(&node, "ann", &format!("users?q={query}")).await,
+            expected,
+            "{query}"
+        );
     }
+    assert_eq!(found(&node, "bob", "users?q=mem").await, NOTHING);
+    let refused = ask(&node, "ann", "GET", "/v1/users?q=", Value::Null).await;
+    refused.problem(403, "forbidden");
     assert_eq!(found(&node, "root", "users?q=m&limit=7").await.len(), 31);
 }
 
@@ -197,7 +208,7 @@ async fn rooms_are_found_by_name_only_by_those_who_may_see_them() {
     change(&node, "PATCH", "rooms/hall", json!({"title": "Café & C++"})).await;
     change(&node, "PATCH", "rooms/den", json!({"title": "Secret café"})).await;
     for (who, query, expected) in [
-        ("bob", "public=true&q=c++ CAFE", &["hall"][..]),
+        ("bob", "public=true&q=c%2B%2B+CAFE", &["hall"][..]),
         ("bob", "public=true&q=al", &["hall"]),
         ("bob", "public=true&q=secret", &[]),
         ("bob", "q=caf", &[]),

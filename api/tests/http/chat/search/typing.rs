@@ -53,7 +53,6 @@ async fn signs_and_emoji_are_words() {
         ("g++", "with [g++]-13"),
         ("C++", "学习[Ｃ＋＋]17"),
         ("j++6", "[J++6], not J 6"),
-        // A form encodes the space as `+`.
         ("notepad+++crash", "[Notepad++] had a [crash]"),
         ("f#", "in [F♯]."),
         ("b+", "blood group [B+]"),
@@ -143,5 +142,22 @@ async fn the_names_of_deleted_and_redacted_files_leave_the_disk() {
         with_timeout(index.search().erase_deleted(revision)).await;
         assert!(!is_on_disk());
         assert_eq!(find(&node, "tea").await.len(), usize::from(!is_redacted));
+    }
+}
+
+#[tokio::test]
+async fn a_form_may_encode_a_space_as_a_plus() {
+    let node = Node::with_fixtures().await;
+    let texts = ["plan b is for next week", "vitamin c 🍊", "tea", "C++"];
+    say_all(&node, "hall", texts.map(str::to_owned)).await;
+    for (query, expected) in [
+        ("plan+b+%22next+week%22", texts[0]),
+        ("vitamin+c+%F0%9F%8D%8A", texts[1]),
+        ("tea++", texts[2]),
+        ("c%2B%2B+", texts[3]),
+    ] {
+        let found = found(&node, "root", query).await;
+        let texts = Vec::from_iter(found.iter().map(|text| text.replace(['[', ']'], "")));
+        assert_eq!(texts, [expected], "{query}");
     }
 }

@@ -10,10 +10,8 @@ use crate::engine::rows::{MemberRow, Row, UserRoomRow};
 use crate::entity::User;
 use crate::ids::{RoomId, UserId};
 use crate::policy::UserSearch;
-use crate::policy::enforce::{Restriction, SHARED_ROOMS_SEARCHED_MAX};
+use crate::policy::enforce::SHARED_ROOMS_SEARCHED_MAX;
 
-/// The number of users that a caller who may not list all users gets for one search. There is no second page.
-const BY_NAME_RESULTS_MAX: usize = 20;
 /// The number of memberships that are read in advance from the caller's rooms, beginning with the smallest room.
 const MEMBERS_READ_MAX: u64 = 10_000;
 /// The number of times that a suggested user is looked for in one of the caller's other rooms. Users who would need
@@ -37,20 +35,11 @@ pub enum NameMatch {
 pub struct GetSuggestedUsers {
     pub suggested: Vec<(NameMatch, u64)>,
     pub limit: u32,
-    /// Whether the query is so short that a few such queries would list all users.
-    pub is_short: bool,
-    /// Whether the suggestions continue an earlier page.
-    pub has_cursor: bool,
 }
 
 impl GetSuggestedUsers {
     pub fn new(suggested: Vec<(NameMatch, u64)>, limit: u32) -> Self {
-        Self {
-            suggested,
-            limit,
-            is_short: false,
-            has_cursor: false,
-        }
+        Self { suggested, limit }
     }
 }
 
@@ -67,17 +56,12 @@ impl TypedQuery for GetSuggestedUsers {
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let QueryContext { read, who, .. } = state;
-        let (right, mut limit) = (who.rights.find_users, self.limit as usize);
-        if right == UserSearch::ByName {
-            Restriction::ListUsers.unless(!self.has_cursor)?;
-            limit = limit.min(BY_NAME_RESULTS_MAX);
-        }
         let (mut items, mut last, mut shared) = (Vec::new(), None, None);
         for &(quality, id) in &self.suggested {
             let user = UserId(id);
-            let needs_shared_room = match right {
+            let needs_shared_room = match who.rights.find_users {
                 UserSearch::All => false,
-                UserSearch::ByName => self.is_short && quality == NameMatch::Beginnings,
+                UserSearch::ByName => quality != NameMatch::Name,
                 UserSearch::SharedRooms => true,
             };
             if needs_shared_room {
@@ -92,9 +76,8 @@ impl TypedQuery for GetSuggestedUsers {
             let Some(row) = read.row(at::User { user })?.filter(|row| !row.is_deleting.0) else {
                 continue;
             };
-            if items.len() == limit {
-                let next = last.filter(|_| right != UserSearch::ByName);
-                return Ok(ListPage { items, next });
+            if items.len() == self.limit as usize {
+                return Ok(ListPage { items, next: last });
             }
             last = Some((quality, row.name.clone()));
             items.push(render(row, user, who));
