@@ -6,6 +6,7 @@ use std::time::Duration;
 use prometheus::Registry;
 
 use crate::auth::accounts::Accounts;
+use crate::outgoing::Proxy;
 
 /// The configuration of a node's HTTP API.
 #[derive(Debug, Clone, Default)]
@@ -15,6 +16,14 @@ pub struct ApiConfig {
     /// The registry that `/metrics` exposes. The caller may register its own metrics in it (clones share their
     /// content). Names that begin with `quorate_http_` belong to this crate, so each router needs its own registry.
     pub registry: Registry,
+}
+
+/// The settings of the service that are not part of [`ApiConfig`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ServiceOptions {
+    /// The proxy for notifications, hooks and checks.
+    pub outgoing_proxy: Option<Proxy>,
 }
 
 /// Limits on time, memory and concurrency.

@@ -14,7 +14,7 @@ use crate::auth::issuers::Issuers;
 use crate::auth::password::Hasher;
 use crate::auth::throttle::SignInLimiter;
 use crate::checks::Checks;
-use crate::config::{ApiConfig, Limits};
+use crate::config::{ApiConfig, Limits, ServiceOptions};
 use crate::files::Files;
 use crate::metrics::Metrics;
 use crate::name_search::NameIndexes;
@@ -60,13 +60,22 @@ impl Service {
     /// # Panics
     /// Panics if `config.registry` already holds the service's metrics.
     pub fn start(replica: SharedReplica, config: ApiConfig) -> Arc<Self> {
+        Self::start_with(replica, config, ServiceOptions::default())
+    }
+
+    /// Like [`Self::start`], with further settings.
+    pub fn start_with(replica: SharedReplica, config: ApiConfig, options: ServiceOptions) -> Arc<Self> {
         let ApiConfig {
             limits,
             accounts,
             registry,
         } = config;
         let closing = CancellationToken::new();
-        let outgoing = Arc::new(Outgoing::new(&accounts.outgoing_allowed, &limits));
+        let outgoing = Arc::new(Outgoing::new(
+            &accounts.outgoing_allowed,
+            options.outgoing_proxy,
+            &limits,
+        ));
         let contact = accounts.push_contact.clone();
         let push = Push::new(
             Arc::clone(&replica),

@@ -10,7 +10,9 @@ use anyhow::{Context, anyhow, bail};
 use openraft::async_runtime::WatchReceiver;
 use prometheus::Registry;
 use quorate_api::server::tls::{ServerTls, TlsMetrics};
-use quorate_api::{ApiConfig, Limits, SharedReplica};
+use quorate_api::{ApiConfig, Limits};
+use quorate_service::Service;
+use quorate_service::config::ServiceOptions;
 use quorate_state_machine::{RunId, WaiterNode};
 use quorate_storage::files::FileDir;
 use quorate_storage::log::{DiskLog, LogOptions};
@@ -70,6 +72,7 @@ pub struct RunOptions {
     pub replace_if_empty: bool,
     /// The time after which deleted data is gone from the disks.
     pub erase_within: Duration,
+    pub service: ServiceOptions,
 }
 
 impl Default for RunOptions {
@@ -77,6 +80,7 @@ impl Default for RunOptions {
         Self {
             replace_if_empty: false,
             erase_within: Duration::from_hours(48),
+            service: ServiceOptions::default(),
         }
     }
 }
@@ -258,7 +262,8 @@ async fn run_as(
         accounts: config.accounts.clone(),
     };
     let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
-    let mut http = spawn_http(client_listener, client_tls, core.clone(), api, &stop_http);
+    let service = Service::start_with(core.clone(), api, options.service);
+    let mut http = spawn_http(client_listener, client_tls, service, &stop_http);
     tracing::info!(
         node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,
         data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"), "node started"
@@ -314,15 +319,17 @@ async fn run_as(
 fn spawn_http(
     listener: TcpListener,
     tls: Option<ServerTls>,
-    replica: SharedReplica,
-    api: ApiConfig,
+    service: Arc<Service>,
     stop: &CancellationToken,
 ) -> JoinHandle<std::io::Result<()>> {
     let stopped = stop.clone().cancelled_owned();
-    match tls {
-        Some(tls) => tokio::spawn(quorate_api::serve_tls(listener, tls, replica, api, stopped)),
-        None => tokio::spawn(quorate_api::serve(listener, replica, api, stopped)),
-    }
+    tokio::spawn(quorate_api::serve_with(
+        listener,
+        tls,
+        service,
+        Default::default(),
+        stopped,
+    ))
 }
 
 /// Serves HTTP while the node waits to bootstrap its cluster, until the returned guard is dropped. The server uses a
@@ -344,7 +351,7 @@ fn serve_during_bootstrap(
         accounts: config.accounts.clone(),
     };
     let stop = CancellationToken::new();
-    spawn_http(copy, tls, Arc::new(replica), api, &stop);
+    spawn_http(copy, tls, Service::start(Arc::new(replica), api), &stop);
     Ok(stop.drop_guard())
 }
 

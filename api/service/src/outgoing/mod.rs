@@ -1,15 +1,17 @@
 //! Sends HTTP requests to user-supplied URLs, and prevents them from reaching the node's private network.
 //!
 //! The host name is resolved for each connection, and the connection uses exactly the addresses that were checked.
-//! Redirects and proxies are disabled, because both would choose the address after the check.
+//! Redirects are disabled, because they would choose the address after the check. For the same reason, the node uses
+//! only the proxy that the operator has configured for this purpose, and by default gives it addresses instead of names.
 
 mod address;
+mod client;
 mod pool;
+mod proxy;
+mod resolver;
 pub mod signature;
 
-use std::error::Error;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::sync::Arc;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use http::{HeaderMap, StatusCode, header};
@@ -17,32 +19,26 @@ use ipnet::IpNet;
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use quorate_client::Trust;
-use quorate_client::tls::HTTP1;
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Client, Url};
-use tokio::sync::{OnceCell, Semaphore};
-use tower::limit::ConcurrencyLimitLayer;
+use quorate_client::tls::{HTTP1, provider};
+use reqwest::{Response, Url};
+use rustls::{ClientConfig, RootCertStore};
+use tokio::sync::OnceCell;
 
-use self::address::is_allowed;
+use self::client::{Client, send_error};
 use self::pool::Pool;
+pub use self::proxy::Proxy;
+use self::resolver::Resolver;
 use crate::config::Limits;
 
-/// The time limit for the DNS lookup, connecting and the TLS handshake. It is shorter than `TIMEOUT`, so that a failure
-/// in this phase is known to have sent nothing.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The time limit for receiving the response.
-const TIMEOUT: Duration = Duration::from_secs(15);
-/// How long an idle connection is kept. This is shorter than the usual time-out of servers, because a request that
-/// races with the server's close has an unknown outcome.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a notification waits while all connections are in use. Then it fails as not sent.
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(15);
-/// The maximum number of concurrent DNS lookups. Further ones wait. Each holds a socket and a thread of the blocking
-/// pool, which disk IO also needs.
-const LOOKUPS_MAX: usize = 128;
+/// How much of a refusal's body the node reads, and how long it waits for that. The rest is ignored.
+const REFUSAL_BYTES_MAX: usize = 2048;
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub struct Outgoing {
     resolver: Resolver,
+    proxy: Option<Proxy>,
     pool: Pool,
     /// The system's certificate authorities, loaded on the first request. `None` if the system has none.
     trust: OnceCell<Option<Trust>>,
@@ -57,6 +53,17 @@ pub struct Reserved<'a> {
 pub struct ResponseHead {
     pub status: StatusCode,
     pub retry_after: Option<Duration>,
+    pub headers: HeaderMap,
+}
+
+/// Which part of a response's body the node reads.
+enum Read {
+    Nothing,
+    /// The beginning, and only if the status is not 2xx.
+    Refusal,
+    All {
+        bytes_max: usize,
+    },
 }
 
 /// Why a request got no response. The messages never include the URL's path or query, which may be secret.
@@ -74,12 +81,10 @@ pub enum SendError {
 
 impl Outgoing {
     /// Creates a client that can reach public addresses and the `allowed` networks.
-    pub(crate) fn new(allowed: &[IpNet], limits: &Limits) -> Self {
+    pub(crate) fn new(allowed: &[IpNet], proxy: Option<Proxy>, limits: &Limits) -> Self {
         Self {
-            resolver: Resolver {
-                allowed: allowed.into(),
-                lookups: Arc::new(Semaphore::new(LOOKUPS_MAX.min(limits.outgoing_max()))),
-            },
+            resolver: Resolver::new(allowed, limits.outgoing_max()),
+            proxy,
             pool: Pool::new(limits.outgoing_max()),
             trust: OnceCell::new(),
         }
@@ -97,17 +102,22 @@ impl Outgoing {
         // A literal IP address bypasses the resolver, so check it here. The parser has normalized forms such as 0x7f.1.
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         match host.parse::<IpAddr>() {
-            Ok(address) if !is_allowed(address, &self.resolver.allowed) => Err(SendError::Forbidden.to_string()),
+            Ok(address) if !self.resolver.is_allowed(address) => Err(SendError::Forbidden.to_string()),
             _ => Ok(url),
         }
     }
 
-    /// Sends a `POST` request once, without retries.
-    pub async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<ResponseHead, SendError> {
+    /// Sends a `POST` request once, without retries. If the status is not 2xx, also returns the beginning of the body.
+    pub async fn post(
+        &self,
+        url: &str,
+        headers: HeaderMap,
+        body: Vec<u8>,
+    ) -> Result<(ResponseHead, Vec<u8>), SendError> {
         let reserved = tokio::time::timeout(PERMIT_TIMEOUT, self.reserve(url)).await;
         let reserved = reserved
             .map_err(|_| SendError::NotSent("the node has too many outgoing requests in progress".to_owned()))?;
-        self.post_to(reserved?, headers, body).await
+        self.exchange(reserved?, headers, body, Read::Refusal).await
     }
 
     /// Waits for a connection permit, without a time limit.
@@ -124,10 +134,11 @@ impl Outgoing {
         headers: HeaderMap,
         body: Vec<u8>,
     ) -> Result<ResponseHead, SendError> {
-        Ok(self.exchange(reserved, headers, body, None).await?.0)
+        Ok(self.exchange(reserved, headers, body, Read::Nothing).await?.0)
     }
 
-    /// Sends a `POST` request once, and also returns the response's body, which may have `bytes_max` bytes.
+    /// Sends a `POST` request once, and also returns the response's body, which may have `bytes_max` bytes. The caller
+    /// must apply a time-out.
     pub(crate) async fn ask(
         &self,
         url: &str,
@@ -135,7 +146,7 @@ impl Outgoing {
         body: Vec<u8>,
         bytes_max: usize,
     ) -> Result<(ResponseHead, Vec<u8>), SendError> {
-        self.exchange(self.reserve(url).await?, headers, body, Some(bytes_max))
+        self.exchange(self.reserve(url).await?, headers, body, Read::All { bytes_max })
             .await
     }
 
@@ -144,31 +155,39 @@ impl Outgoing {
         Reserved { url, permit }: Reserved<'_>,
         headers: HeaderMap,
         body: Vec<u8>,
-        bytes_max: Option<usize>,
+        read: Read,
     ) -> Result<(ResponseHead, Vec<u8>), SendError> {
         let trust = self.trust().await;
-        let client = permit
-            .idle_client()
-            .map_or_else(|| new_client(&self.resolver, trust), Ok);
-        let client = client.map_err(|error| SendError::NotSent(error.to_string()))?;
-        let request = client.post(url).headers(headers).body(body);
-        let mut answer = request.send().await.map_err(send_error)?;
-        let mut body = Vec::new();
-        while let Some(bytes_max) = bytes_max
-            && let Some(piece) = answer.chunk().await.map_err(send_error)?
-        {
-            if body.len() + piece.len() > bytes_max {
-                return Err(SendError::Unknown(format!(
-                    "the response has more than {bytes_max} bytes"
-                )));
+        // The two futures are boxed, so that those of the many requests that wait for a permit stay small.
+        let client = match permit.idle_client() {
+            Some(client) => client,
+            None => {
+                Box::pin(Client::new(
+                    &url,
+                    self.proxy.as_ref(),
+                    &self.resolver,
+                    tls_config(trust),
+                ))
+                .await?
             }
-            body.extend_from_slice(&piece);
+        };
+        let mut answer = Box::pin(client.post(url, headers, body)).await?;
+        let mut body = Vec::new();
+        match read {
+            Read::All { bytes_max } => read_body(&mut answer, &mut body, bytes_max).await?,
+            Read::Refusal if !answer.status().is_success() => {
+                // The status decides the outcome, so a body that is slow, long or broken is no error.
+                let reading = read_body(&mut answer, &mut body, REFUSAL_BYTES_MAX);
+                let _ = tokio::time::timeout(REFUSAL_TIMEOUT, reading).await;
+            }
+            Read::Refusal | Read::Nothing => {}
         }
         permit.release_with(client);
         let retry_after = answer.headers().get(header::RETRY_AFTER);
         let head = ResponseHead {
             status: answer.status(),
             retry_after: retry_after.and_then(|value| parse_retry_after(value.to_str().ok()?, Timestamp::now())),
+            headers: std::mem::take(answer.headers_mut()),
         };
         Ok((head, body))
     }
@@ -196,6 +215,20 @@ impl Outgoing {
     }
 }
 
+/// Appends the response's body to `body`. If it is longer than `bytes_max`, appends that much of it and fails.
+async fn read_body(answer: &mut Response, body: &mut Vec<u8>, bytes_max: usize) -> Result<(), SendError> {
+    while let Some(piece) = answer.chunk().await.map_err(send_error)? {
+        let room = bytes_max - body.len();
+        body.extend_from_slice(&piece[..piece.len().min(room)]);
+        if piece.len() > room {
+            return Err(SendError::Unknown(format!(
+                "the response has more than {bytes_max} bytes"
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// Parses `Retry-After`, which holds seconds or a date. Returns `None` if it is invalid or the date has passed.
 fn parse_retry_after(retry_after: &str, now: Timestamp) -> Option<Duration> {
     if let Ok(seconds) = retry_after.parse() {
@@ -205,72 +238,23 @@ fn parse_retry_after(retry_after: &str, now: Timestamp) -> Option<Duration> {
     date.duration_since(now).try_into().ok()
 }
 
-/// Creates a client that keeps at most one connection open.
-fn new_client(resolver: &Resolver, trust: Option<&Trust>) -> reqwest::Result<Client> {
-    let builder = match trust {
-        Some(trust) => {
-            let mut config = trust.config(b"h2");
-            config.alpn_protocols.push(HTTP1.to_vec());
-            Client::builder().tls_backend_preconfigured(config)
-        }
-        None => Client::builder().tls_certs_only([]),
+/// Returns the TLS settings for HTTP/2 and HTTP/1.1. Without `trust`, every certificate is refused.
+fn tls_config(trust: Option<&Trust>) -> ClientConfig {
+    let Some(trust) = trust else {
+        let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+        let builder = builder.expect("the provider supports the default versions");
+        return builder
+            .with_root_certificates(RootCertStore::empty())
+            .with_no_client_auth();
     };
-    builder
-        .dns_resolver(resolver.clone())
-        .no_proxy()
-        .redirect(reqwest::redirect::Policy::none())
-        .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(TIMEOUT)
-        .pool_idle_timeout(IDLE_TIMEOUT)
-        .pool_max_idle_per_host(1)
-        // Allow only one connection attempt at a time. If a request starts connecting and then uses a connection that
-        // has become idle, its attempt keeps running in the background, so attempts could pile up.
-        .connector_layer(ConcurrencyLimitLayer::new(1))
-        .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
-        .build()
-}
-
-fn send_error(error: reqwest::Error) -> SendError {
-    let error = error.without_url();
-    let mut cause: &(dyn Error + 'static) = &error;
-    while let Some(source) = cause.source() {
-        cause = source;
-    }
-    match cause.downcast_ref() {
-        Some(SendError::Forbidden) => SendError::Forbidden,
-        _ if error.is_connect() => SendError::NotSent(cause.to_string()),
-        _ => SendError::Unknown(cause.to_string()),
-    }
-}
-
-/// The system's DNS resolver, with disallowed addresses filtered out.
-#[derive(Clone)]
-struct Resolver {
-    allowed: Arc<[IpNet]>,
-    lookups: Arc<Semaphore>,
-}
-
-impl Resolve for Resolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        let Self { allowed, lookups } = self.clone();
-        Box::pin(async move {
-            let permit = lookups.acquire_owned().await?;
-            let found = tokio::task::spawn_blocking(move || {
-                // A lookup cannot be cancelled, so it keeps its permit even if the request is abandoned.
-                let _permit = permit;
-                (name.as_str(), 0).to_socket_addrs()
-            });
-            let found: Vec<SocketAddr> = found.await??.filter(|to| is_allowed(to.ip(), &allowed)).collect();
-            if found.is_empty() {
-                return Err(SendError::Forbidden.into());
-            }
-            Ok(Box::new(found.into_iter()) as Addrs)
-        })
-    }
+    let mut config = trust.config(b"h2");
+    config.alpn_protocols.push(HTTP1.to_vec());
+    config
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -312,7 +296,7 @@ mod tests {
             connections_max: 64,
             ..Limits::default()
         };
-        let outgoing = Outgoing::new(&["127.0.0.1/32".parse().unwrap()], &limits);
+        let outgoing = Outgoing::new(&["127.0.0.1/32".parse().unwrap()], None, &limits);
         let counts = Arc::new(Counts::default());
         let mut urls = Vec::new();
         for _ in 0..100 {
@@ -321,7 +305,7 @@ mod tests {
         let twice = urls.iter().chain(&urls);
         let posts = twice.map(|url| outgoing.post(url, HeaderMap::new(), Vec::new()));
         for answer in futures::future::join_all(posts).await {
-            assert_eq!(answer.unwrap().status, StatusCode::NO_CONTENT);
+            assert_eq!(answer.unwrap().0.status, StatusCode::NO_CONTENT);
         }
         // A replaced connection may still be closing while the new one opens, hence the factor of two.
         let peak = counts.peak.load(Ordering::Relaxed);

@@ -6,8 +6,9 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
-use reqwest::Client;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+
+use super::client::Client;
 
 /// One origin gets at most `1 / ORIGIN_SHARES` of the permits, so that a hanging server does not block the others.
 const ORIGIN_SHARES: usize = 4;
@@ -108,8 +109,8 @@ mod tests {
         taken.extend(["b", "c", "d", "e", "f", "g", "h"].into_iter().filter_map(take));
         assert_eq!(taken.len(), 8);
 
-        let client = Client::builder().tls_certs_only([]).build().unwrap();
-        taken.remove(0).release_with(client);
+        let client = reqwest::Client::builder().tls_certs_only([]).build().unwrap();
+        taken.remove(0).release_with(Client::Direct(client));
         drop(taken);
         assert!(take("z").unwrap().idle_client().is_none());
         assert_eq!(pool.lock().origins.len(), 1);

@@ -118,7 +118,7 @@ impl Delivery {
             }
         };
         let answer = match push.outgoing.post(&self.target.url, headers, body).await {
-            Ok(answer) => answer,
+            Ok((answer, _)) => answer,
             Err(error) => {
                 tracing::debug!(target: LOG_TARGET, %user, origin, %error, "failed to send a notification");
                 return Ok(match error {

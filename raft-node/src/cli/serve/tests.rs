@@ -237,6 +237,27 @@ fn trusted_proxies_are_networks_or_addresses() {
 }
 
 #[test]
+fn the_settings_of_the_outgoing_proxy_need_the_proxy() {
+    let options = |flags: &str| line(&flags.split(' ').collect::<Vec<_>>()).or(file()).run_options();
+    let all = "--outgoing-proxy http://a:3128 --outgoing-proxy-resolves --outgoing-no-proxy .b.example,10.0.0.0/8";
+    let proxy = options(all).expect("good settings").service.outgoing_proxy;
+    let proxy = proxy.expect("a proxy");
+    assert!(proxy.resolves_names && proxy.exceptions == [".b.example", "10.0.0.0/8"]);
+    for (flags, start) in [
+        ("--outgoing-proxy a:3128", "outgoing-proxy: "),
+        ("--outgoing-proxy-resolves", "outgoing-proxy is missing"),
+        ("--outgoing-no-proxy b", "outgoing-proxy is missing"),
+        (
+            "--outgoing-proxy http://a --outgoing-no-proxy b:80",
+            "outgoing-no-proxy: ",
+        ),
+    ] {
+        let said = options(flags).expect_err("bad settings").to_string();
+        assert!(said.starts_with(start), "{said}");
+    }
+}
+
+#[test]
 fn the_audit_goes_to_a_file_or_to_standard_output() {
     let target = |text: &str| {
         line(&["--audit", text])

@@ -9,6 +9,7 @@ use quorate_api::server::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
 use quorate_names::duration;
 use quorate_service::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
+use quorate_service::outgoing::Proxy;
 use quorate_state_machine::VERSION_MAX;
 use quorate_state_machine::limits::{SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
 use quorate_storage::state::BLOCK_CACHE_BYTES;
@@ -31,6 +32,7 @@ impl Settings {
             options.erase_within = duration::parse_with_unit(text, duration::SECOND * 10..=duration::DAY * 365)
                 .map_err(|why| InvalidConfig(format!("erase-within: {text:?} is invalid: {why}")))?;
         }
+        options.service.outgoing_proxy = self.web.proxy()?;
         Ok(options)
     }
 
@@ -112,6 +114,35 @@ impl Settings {
         };
         config.check()?;
         Ok(config)
+    }
+}
+
+impl WebSettings {
+    fn proxy(&self) -> Result<Option<Proxy>, InvalidConfig> {
+        let resolves_names = self.outgoing_proxy_resolves.unwrap_or(false);
+        let exceptions = self.outgoing_no_proxy.clone().unwrap_or_default();
+        let Some(url) = &self.outgoing_proxy else {
+            return match resolves_names || !exceptions.is_empty() {
+                true => Err(InvalidConfig(
+                    "outgoing-proxy is missing: outgoing-proxy-resolves and outgoing-no-proxy need it".to_owned(),
+                )),
+                false => Ok(None),
+            };
+        };
+        let is_domain = |host: &str| {
+            host.bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
+        };
+        let is_host = |host: &str| !host.is_empty() && (is_domain(host) || parse_network("", host).is_ok());
+        if let Some(host) = exceptions.iter().find(|host| !is_host(host)) {
+            return Err(InvalidConfig(format!(
+                "outgoing-no-proxy: {host:?} is not a domain, an address or a network, such as corp.example.org or \
+                 10.0.0.0/8"
+            )));
+        }
+        let mut proxy = Proxy::parse(url).map_err(|why| InvalidConfig(format!("outgoing-proxy: {why}")))?;
+        (proxy.exceptions, proxy.resolves_names) = (exceptions, resolves_names);
+        Ok(Some(proxy))
     }
 }
 

@@ -18,6 +18,24 @@ pub(crate) struct WebSettings {
     /// to that network. By default, the node sends only to public addresses. May be repeated [example: 10.1.0.0/16]
     #[arg(long, env = "QUORATE_OUTGOING_ALLOW", value_name = "CIDR", value_delimiter = ',')]
     pub(crate) outgoing_allow: Option<Vec<String>>,
+    /// HTTP proxy for notifications, hooks and checks, with `USER:PASSWORD@` before the host if it needs them. The node
+    /// resolves each name, checks the address, and asks the proxy for that address. By default, the node connects
+    /// directly [example: `http://proxy.example.org:3128`]
+    #[allow(
+        rustdoc::broken_intra_doc_links,
+        reason = "the brackets hold the example, not a link"
+    )]
+    #[arg(long, env = "QUORATE_OUTGOING_PROXY", value_name = "URL", hide_env_values = true)]
+    pub(crate) outgoing_proxy: Option<String>,
+    /// Give the proxy host names instead of addresses. Use this if the proxy allows hosts by name, or if the node cannot
+    /// resolve public names. The proxy must then refuse private addresses itself [default: false]
+    #[arg(long, env = "QUORATE_OUTGOING_PROXY_RESOLVES", value_name = "BOOL", num_args = 0..=1, require_equals = true,
+          default_missing_value = "true")]
+    pub(crate) outgoing_proxy_resolves: Option<bool>,
+    /// Domain, address or network that the node reaches without the proxy. It is compared with the host in the URL. A
+    /// domain includes its subdomains. May be repeated [example: corp.example.org]
+    #[arg(long, env = "QUORATE_OUTGOING_NO_PROXY", value_name = "HOST", value_delimiter = ',')]
+    pub(crate) outgoing_no_proxy: Option<Vec<String>>,
     /// A `mailto:` or `https:` URL at which the push services of browsers can contact you. Some services require a real
     /// one. By default, the node sends `mailto:nobody@quorate.invalid` [example: `mailto:ops@example.org`]
     #[allow(
